@@ -15,8 +15,8 @@ const pure = [
  * Tests of an agent's work in a repository, from the clone to the pull request. `npm test` skips them, because they
  * start thousands of git processes.
  */
-const repositories = ['workspace', 'attempt', 'setup', 'verify', 'publish', 'review'].map(
-  (name) => `test/agents/${name}/**/*.test.ts`,
+const repositories = ['git', 'project', 'agents/attempt', 'agents/publish', 'agents/review'].map(
+  (folder) => `test/${folder}/**/*.test.ts`,
 );
 
 /** Tests that start whole meshes (`npm run test:e2e`), containers, or other people's programs. */
@@ -29,12 +29,12 @@ const others = [
  * These modules start programs of ours. Tests use the built programs, which start two to three times as fast as the
  * sources.
  */
-const starters = ['processes/supervised.ts', 'sandbox/bubblewrap.ts', 'executors/anthropic/executor.ts'];
+const starters = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];
 
 const builtPrograms = {
   name: 'built-programs',
   transform: (code: string, id: string) =>
-    starters.some((file) => id.endsWith(`/src/agents/${file}`))
+    starters.some((file) => id.endsWith(`/src/${file}`))
       ? code.replaceAll('import.meta.url', JSON.stringify(new URL('dist/', import.meta.url).href))
       : null,
 };

@@ -12,8 +12,8 @@ const bundle = await rolldown({
   input: [
     'src/cli.ts',
     // A peer starts these programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
-    'src/agents/processes/supervisor.ts',
-    'src/agents/sandbox/forward.ts',
+    'src/sandbox/processes/supervisor.ts',
+    'src/sandbox/network/forward.ts',
     'src/agents/executors/anthropic/agent.ts',
   ],
   // Contains native code.

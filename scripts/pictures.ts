@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
 import { chromium } from 'playwright-core';
-import { Opened } from '../src/base/opened.ts';
+import { Opened } from '../src/base/files/opened.ts';
 import { browserIn } from '../test/support/browser.ts';
 import type { PeerProcess, TaskJson } from '../test/support/mesh.ts';
 import { TerminalRun } from '../test/support/terminal.ts';

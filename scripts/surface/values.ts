@@ -1,5 +1,4 @@
 import { askedCode, taskForCommands, taskVariables } from '../../src/agents/executors/command.ts';
-import { agentEnvironment } from '../../src/agents/processes/environment.ts';
 import { fieldsSchema } from '../../src/agents/specialists/parse.ts';
 import { plainSpecialist } from '../../src/agents/specialists/specialist.ts';
 import { createLog } from '../../src/daemon/log/log.ts';
@@ -10,6 +9,7 @@ import { eventJson } from '../../src/peer/control/events.ts';
 import type { PeerEvent } from '../../src/peer/core/step/io.ts';
 import { originOf } from '../../src/protocol/generation.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
+import { agentEnvironment } from '../../src/sandbox/processes/environment.ts';
 import { alpha, beta, FakeService, makeView } from '../../test/peer/control/fake-service.ts';
 import { accepted, toJsonSchema } from './json-schema.ts';
 

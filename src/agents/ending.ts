@@ -1,13 +1,13 @@
 import { messageOf } from '../base/exit.ts';
 import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
+import { WorkspaceError } from '../git/errors.ts';
+import { GitError, type GitErrorCode } from '../git/git.ts';
 import { ForgeError, type ForgeErrorCode } from '../github/api/errors.ts';
 import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { GitError, type GitErrorCode } from './git.ts';
-import { PcTrouble } from './pc-trouble.ts';
-import { WorkspaceError } from './workspace/errors.ts';
+import { PcTrouble } from '../sandbox/pc-trouble.ts';
 
 /** The reports that end a job. */
 export type Ending = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;

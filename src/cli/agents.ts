@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
-import { git } from '../agents/git.ts';
 import { doubtsIn, joined, readCatalogue } from '../agents/specialists/catalogue.ts';
 import { repositorySpecialists } from '../agents/specialists/folder.ts';
 import { noSpecialists, problemText, type SpecialistFolder } from '../agents/specialists/specialist.ts';
 import { printable } from '../base/console-text.ts';
 import { ExitCodes, usageError } from '../base/exit.ts';
+import { git } from '../git/git.ts';
 import { locateHome } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
 import { agentsJson, describeAgents } from './output/describe-agents.ts';

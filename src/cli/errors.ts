@@ -1,9 +1,9 @@
 import { CommanderError } from 'commander';
-import type { GitError } from '../agents/git.ts';
 import type { RepositoryError } from '../agents/intake/errors.ts';
 import { CliError, type ExitCode, ExitCodes, messageOf } from '../base/exit.ts';
-import { firstError } from '../base/opened.ts';
+import { firstError } from '../base/files/opened.ts';
 import { TextError } from '../base/typed/text-file.ts';
+import type { GitError } from '../git/git.ts';
 import { ForgeError } from '../github/api/errors.ts';
 import { ControlError, type ControlErrorCode } from '../peer/control/errors.ts';
 import { HomeError } from '../peer/home/errors.ts';

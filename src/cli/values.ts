@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { clipped, printable } from '../base/console-text.ts';
 import { durationMs, expectedDuration } from '../base/duration.ts';
-import { expectedFolder, innerFolder } from '../base/inner-folder.ts';
+import { expectedFolder, innerFolder } from '../base/files/inner-folder.ts';
 import { usdIn } from '../base/typed/amount.ts';
 import { listIn } from '../base/typed/list.ts';
 import { copied, referenceIn } from '../base/typed/reference.ts';

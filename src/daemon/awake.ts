@@ -1,6 +1,6 @@
-import { keepAwake } from '../agents/processes/keep-awake.ts';
 import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
+import { keepAwake } from '../sandbox/processes/keep-awake.ts';
 
 /** Keeps this PC awake while an attempt runs here. */
 export function keepAwakeForWork(service: Pick<PeerService, 'subscribe'>, log: Log): void {

@@ -2,8 +2,8 @@ import { constants } from 'node:fs';
 import { access, open, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, normalize, resolve } from 'node:path';
-import { git } from '../agents/git.ts';
 import { run } from '../base/run.ts';
+import { git } from '../git/git.ts';
 
 /** A word that the shell does not change, except for a leading `~`: no assignment, quotes or patterns. */
 const plainWord = /^(?:~\/)?[\p{L}\p{M}\p{N}_./+@%:,-]+$/u;

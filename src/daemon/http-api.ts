@@ -1,7 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Hono } from 'hono';
-import { isContainer } from '../agents/sandbox/why-not.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { failure } from '../peer/control/app.ts';
@@ -10,6 +9,7 @@ import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
 import { type Interfaces, lanInterfaces } from '../peer/network/discovery/multicast.ts';
+import { isContainer } from '../sandbox/why-not.ts';
 import type { StartOptions } from './start-options.ts';
 
 /** Nothing of it is loaded where nobody asks for it. */

@@ -1,8 +1,8 @@
 import { accountOf } from '../agents/executors/account.ts';
 import type { ChosenAgent, ChosenAgents, NoneChosen, Reviewer } from '../agents/executors/choose.ts';
-import type { Sandboxes } from '../agents/sandbox/sandbox.ts';
 import type { Catalogue } from '../agents/specialists/catalogue.ts';
 import type { Agent, CoreConfig } from '../peer/core/step/io.ts';
+import type { Sandboxes } from '../sandbox/sandbox.ts';
 
 /** What this PC offers to the tasks of the mesh. */
 export interface Offer {

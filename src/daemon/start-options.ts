@@ -1,11 +1,11 @@
-import { usualTasks } from '../agents/processes/limits.ts';
-import { defaultVerify } from '../agents/verify/choose.ts';
+import { defaultVerify } from '../agents/testing/choose.ts';
 import { durationMs } from '../base/duration.ts';
 import { usageError } from '../base/exit.ts';
 import { type HttpAddress, httpAddress, toMultiaddr } from '../peer/home/address.ts';
 import type { Executor, LogFormat, SandboxModes } from '../peer/home/choices.ts';
 import type { Config } from '../peer/home/config.ts';
 import { defaultName } from '../peer/home/name.ts';
+import { usualTasks } from '../sandbox/limits/limits.ts';
 
 /** The flags of `peer start`. */
 export interface StartFlags {

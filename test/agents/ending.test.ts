@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { endingOf } from '../../src/agents/ending.ts';
-import { GitError, type GitErrorCode } from '../../src/agents/git.ts';
-import { PcTrouble } from '../../src/agents/pc-trouble.ts';
-import { WorkspaceError, type WorkspaceErrorCode } from '../../src/agents/workspace/errors.ts';
+import { WorkspaceError, type WorkspaceErrorCode } from '../../src/git/errors.ts';
+import { GitError, type GitErrorCode } from '../../src/git/git.ts';
 import { ForgeError, type ForgeErrorCode } from '../../src/github/api/errors.ts';
+import { PcTrouble } from '../../src/sandbox/pc-trouble.ts';
 
 test.each([
   ['EACCES', 'system-error'],

@@ -1,6 +1,6 @@
 import type { Forge, PullRequestDraft } from '../../src/agents/forge/forge.ts';
 import { tipIn } from '../../src/agents/forge/git-branches.ts';
-import { GitError, git } from '../../src/agents/git.ts';
+import { GitError, git } from '../../src/git/git.ts';
 import type { Reply } from '../../src/github/text/replies.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';

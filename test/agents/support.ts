@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
-import { listProcesses } from '../../src/agents/processes/processes.ts';
 import type { AgentReport, Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../src/protocol/checkpoint.ts';
 import { signTask, type Task, type TaskBody } from '../../src/protocol/record.ts';
@@ -19,6 +18,7 @@ import {
   wallMs,
 } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
+import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { git } from '../support/repository.ts';
 import { fromTemplate } from '../support/template.ts';
 import { waitFor } from '../support/wait.ts';

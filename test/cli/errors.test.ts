@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { GitError } from '../../src/agents/git.ts';
 import { RepositoryError } from '../../src/agents/intake/errors.ts';
 import { exitOf } from '../../src/cli/errors.ts';
+import { GitError } from '../../src/git/git.ts';
 
 it.each([
   [

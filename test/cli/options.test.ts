@@ -1,6 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { usualTasks } from '../../src/agents/processes/limits.ts';
 import { ago, clipped, printable } from '../../src/base/console-text.ts';
 import { table } from '../../src/cli/output/table.ts';
 import { duration, executorList, folderWithin, money, specialties } from '../../src/cli/values.ts';
@@ -10,6 +9,7 @@ import { draftOf, ofPrompt } from '../../src/daemon/requests/draft.ts';
 import { type StartFlags, startOptions } from '../../src/daemon/start-options.ts';
 import type { Config } from '../../src/peer/home/config.ts';
 import { draftSchema } from '../../src/protocol/record.ts';
+import { usualTasks } from '../../src/sandbox/limits/limits.ts';
 import { makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
 

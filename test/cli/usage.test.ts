@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { git } from '../../src/agents/git.ts';
 import { ExitCodes } from '../../src/base/exit.ts';
+import { git } from '../../src/git/git.ts';
 import { World } from './world.ts';
 
 const commands = [

@@ -10,9 +10,9 @@ import type {
   RunLimits,
   Words,
 } from '../../src/agents/executors/executor.ts';
-import { listProcesses } from '../../src/agents/processes/processes.ts';
 import { plainSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
 import type { Source } from '../../src/protocol/record.ts';
+import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
 import { inVirtualTime } from '../support/virtual-time.ts';
 import { waitFor } from '../support/wait.ts';

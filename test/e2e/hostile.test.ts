@@ -6,7 +6,7 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { whyNoSandbox } from '../agents/sandbox/support.ts';
+import { whyNoSandbox } from '../sandbox/support.ts';
 import { Mesh, type PeerProcess, type TaskJson } from '../support/mesh.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseStat } from '../../src/agents/processes/processes.ts';
+import { parseStat } from '../../src/sandbox/processes/processes.ts';
 import type { Mesh } from '../support/mesh.ts';
 import { readProc } from '../support/own-processes.ts';
 import { waitFor } from '../support/wait.ts';

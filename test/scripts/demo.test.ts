@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { openDemoMesh } from '../../scripts/demo/mesh.ts';
-import { ProcessTree } from '../../src/agents/processes/process-tree.ts';
-import { MarkVariable } from '../../src/agents/processes/processes.ts';
+import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
+import { MarkVariable } from '../../src/sandbox/processes/processes.ts';
 import { cleanEnv } from '../support/cli.ts';
 import { waitFor } from '../support/wait.ts';
 

@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { git as runGit } from '../../src/agents/git.ts';
+import { git as runGit } from '../../src/git/git.ts';
 import { startGitServer } from './git-server.ts';
 import { branchesOf, git, makeBareRepository } from './repository.ts';
 

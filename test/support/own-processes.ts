@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import { parseStat } from '../../src/agents/processes/processes.ts';
+import { parseStat } from '../../src/sandbox/processes/processes.ts';
 import { waitFor } from './wait.ts';
 
 /**

@@ -1,13 +1,13 @@
 import { statSync } from 'node:fs';
 import { oneLine } from '../../base/lines.ts';
+import { folderId } from '../../git/folder-id.ts';
+import type { Mirrors } from '../../git/mirror.ts';
 import type { Aptitude } from '../../protocol/agent.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { folderId } from '../folder-id.ts';
 import type { ForgeFor } from '../forge/forge.ts';
-import type { Mirrors } from '../workspace/mirror.ts';
 
 /** How long a result is cached. */
 const LookForMs = 1_000;

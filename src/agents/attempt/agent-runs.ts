@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Job } from '../../protocol/agent.ts';
-import { AwakeClock } from '../executors/awake-clock.ts';
+import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
+import { type LoginNeeds, noSandbox, type Places, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits } from '../executors/executor.ts';
 import { learnLogin } from '../executors/own-login.ts';
-import { type LoginNeeds, noSandbox, type Places, type Sandbox } from '../sandbox/sandbox.ts';
 import { AttemptUsage } from './attempt-usage.ts';
 import type { StepParts } from './job-parts.ts';
 

@@ -2,10 +2,17 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { allEnded } from '../../base/all-ended.ts';
 import { printable } from '../../base/lines.ts';
+import { describeComplaint } from '../../git/commit/complaint.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { isVerified, verdictOf } from '../../project/verify/verdict.ts';
 import { type AgentReport, hasUnheard, type Job, type PublishStep, type StopReason } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventOf } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
+import { whileStill } from '../../sandbox/processes/still.ts';
+import { dismissSupervisor, prepareSupervisor } from '../../sandbox/processes/supervised.ts';
+import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import {
   cannotTest,
@@ -20,21 +27,15 @@ import {
 } from '../ending.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
-import { ProcessTree } from '../processes/process-tree.ts';
-import { whileStill } from '../processes/still.ts';
-import { dismissSupervisor, prepareSupervisor } from '../processes/supervised.ts';
 import { Grants } from '../publish/grants.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
+import { publishedWork } from '../publish/published-work.ts';
 import { type Published, Publisher } from '../publish/publisher.ts';
 import type { WorkDescription } from '../publish/pull-request.ts';
-import type { Sandbox } from '../sandbox/sandbox.ts';
-import { type SetUp, setUp } from '../setup/setup.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import { requireTests } from '../verify/choose.ts';
-import { isVerified, verdictOf } from '../verify/verdict.ts';
-import { describeComplaint } from '../workspace/commit/complaint.ts';
-import type { Workspace } from '../workspace/workspace.ts';
+import { requireTests } from '../testing/choose.ts';
+import { type SetUp, setUp } from '../testing/setup.ts';
 import { withAttachments } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import type { JobParts, Means, StepParts } from './job-parts.ts';
@@ -135,10 +136,11 @@ export class JobRun {
 
   async #inWorkspace(means: Means): Promise<Ending> {
     const { executor, publisher, forge } = means;
-    const { workspace, saved } = await this.#open(forge, executor);
+    const opened = await this.#open(forge, executor);
+    const { workspace, saved } = opened;
     let ending: Ending | null = null;
     try {
-      const done = await workspace.publishedWork(this.#job, this.#signal);
+      const done = await publishedWork(opened, this.#job, this.#event, this.#signal);
       if (done !== null) ending = this.#withCost(await publisher.adopt(done.commit, done.checks, done.branch));
       else if (saved?.finished && !hasUnheard(this.#job))
         ending = await this.#publishSaved(workspace, saved, publisher);
@@ -231,7 +233,7 @@ export class JobRun {
       checkpointer.make(commit, true),
     ]);
     this.#isSaved = checkpointer.hasFinished;
-    const ending = await this.#publish(workspace, publisher, { ...outcome, commit, isCurrent });
+    const ending = await this.#publish(workspace, publisher, { ...outcome, commit, isCurrent, review: work.review });
     const lacks = outcome.verdict.type === 'not-run' ? outcome.verdict.lacks : undefined;
     return ending.type === 'done' && lacks !== undefined ? { ...ending, cannotTest: cannotTest(lacks) } : ending;
   }
@@ -262,7 +264,9 @@ export class JobRun {
    */
   async #withChecks(workspace: Workspace, { commit, verdict }: Finished): Promise<CommitId> {
     const verified = isVerified(verdict);
-    return verified === null && workspace.review === null ? commit : workspace.retake(commit, verified, this.#signal);
+    return verified === null && workspace.reviewTrailer === null
+      ? commit
+      : workspace.retake(commit, verified, this.#signal);
   }
 
   /**
@@ -276,7 +280,13 @@ export class JobRun {
     if (snapshot.type === 'unchanged') return this.#unchanged(null, workspace, publisher);
     if (snapshot.type === 'complaint') return failed(describeComplaint(snapshot.complaint), this.#costUsd);
     const [{ commit }, isCurrent] = [snapshot, await workspace.fetch(this.#signal)];
-    return this.#publish(workspace, publisher, { commit, isCurrent, summary: null, verdict: verdictOf(verified) });
+    return this.#publish(workspace, publisher, {
+      commit,
+      isCurrent,
+      summary: null,
+      verdict: verdictOf(verified),
+      review: workspace.reviewTrailer,
+    });
   }
 
   async #publish(workspace: Workspace, publisher: Publisher, work: FinishedWork): Promise<Ending> {

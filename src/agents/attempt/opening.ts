@@ -1,15 +1,18 @@
 import { messageOf } from '../../base/exit.ts';
 import { retrying } from '../../base/retry.ts';
+import type { Saved } from '../../git/bundle.ts';
+import type { Identity } from '../../git/commit/commit.ts';
+import type { GitRemote } from '../../git/git.ts';
+import type { Mirror } from '../../git/mirror.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import type { OpenRequest } from '../../git/workspace/workspaces.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
 import { shortTask, type TaskId } from '../../protocol/values/ids.ts';
 import { causeOf } from '../ending.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { GitRemote } from '../git.ts';
-import type { Saved } from '../workspace/bundle.ts';
-import type { Identity } from '../workspace/commit/commit.ts';
-import type { Workspace } from '../workspace/workspace.ts';
-import type { OpenRequest } from '../workspace/workspaces.ts';
+import { type PublishedResult, requireFreeBranch } from '../publish/free-branch.ts';
+import { labelsOf, titleFor } from '../publish/title.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
 
 export interface OpeningParts
@@ -25,6 +28,8 @@ export interface OpeningParts
 
 export interface Opened {
   readonly workspace: Workspace;
+  /** What the task has published already. Null for follow-ups. */
+  readonly result: PublishedResult | null;
   /**
    * The checkpoint that the workspace continues. Null if there is none, or if its work was applied to a newer commit.
    */
@@ -43,26 +48,26 @@ export async function openWorkspace(parts: OpeningParts): Promise<Opened> {
   if (keptOf !== null) {
     say(`fetching the repository, and what task ${shortTask(keptOf)} has left on this PC`);
     const instead = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
-    const workspace = await unlessBad(parts, instead, () => open(parts, { keptOf }));
-    if (workspace !== null) return { workspace, saved: null };
+    const opened = await unlessBad(parts, instead, () => open(parts, { keptOf }));
+    if (opened !== null) return { ...opened, saved: null };
   }
   if (saved !== null) {
     const { task, checkpoint } = saved;
     const whose = task === job.task.id ? '' : ` at task ${shortTask(task)}`;
     say(`fetching the repository, and what attempt ${checkpoint.attempt}${whose} has saved`);
     const openSaved = async () => open(parts, { saved: await fetchSaved(parts, saved) });
-    const workspace = await unlessBad(parts, 'starting afresh', openSaved);
-    if (workspace !== null) return { workspace, saved: workspace.saved && checkpoint };
+    const opened = await unlessBad(parts, 'starting afresh', openSaved);
+    if (opened !== null) return { ...opened, saved: opened.workspace.saved && checkpoint };
   }
   const earlier = job.task.body.savedSession;
   if (earlier !== undefined && hasSession(parts, earlier)) {
     say(`fetching the repository, and the agent's session at task ${shortTask(earlier.task)}`);
     const openPublished = async () => open(parts, { published: await fetchSaved(parts, earlier) });
-    const workspace = await unlessBad(parts, 'starting a new session', openPublished);
-    if (workspace !== null) return { workspace, saved: null };
+    const opened = await unlessBad(parts, 'starting a new session', openPublished);
+    if (opened !== null) return { ...opened, saved: null };
   }
   say('fetching the repository');
-  return { workspace: await open(parts, {}), saved: null };
+  return { ...(await open(parts, {})), saved: null };
 }
 
 /** Whether the executor can continue the saved session. */
@@ -95,10 +100,20 @@ async function fetchSaved(parts: OpeningParts, saved: SavedWork): Promise<Saved>
 
 type Earlier = Partial<Pick<OpenRequest, 'saved' | 'keptOf' | 'published'>>;
 
-function open(parts: OpeningParts, { saved = null, keptOf = null, published = null }: Earlier): Promise<Workspace> {
+async function open(
+  parts: OpeningParts,
+  { saved = null, keptOf = null, published = null }: Earlier,
+): Promise<Omit<Opened, 'saved'>> {
   const { job, event, remote, executor, workspaces, identity, backoffMs, signal } = parts;
   const { task, attempt } = job;
   const { session, coAuthor = null } = executor;
   const request = { task, attempt, event, remote, identity, coAuthor, session, saved, keptOf, published, signal };
-  return retrying(() => workspaces.open(request), backoffMs, signal);
+  const subjectLike = (subjects: readonly string[]) =>
+    titleFor({ title: task.body.title, labels: labelsOf(task) }, subjects);
+  let result: PublishedResult | null = null;
+  const onFetched = async (mirror: Mirror): Promise<void> => {
+    if (task.body.source.type !== 'pull') result = await requireFreeBranch(mirror, request);
+  };
+  const workspace = await retrying(() => workspaces.open({ ...request, subjectLike, onFetched }), backoffMs, signal);
+  return { workspace, result };
 }

@@ -1,4 +1,7 @@
 import { secrets } from '../../base/secrets/secrets.ts';
+import { markGit } from '../../git/git.ts';
+import type { FreeBytes } from '../../git/space.ts';
+import type { SetupSettings } from '../../project/setup/choose.ts';
 import type {
   AgentReport,
   AgentRunner,
@@ -15,22 +18,19 @@ import type { Repository } from '../../protocol/record.ts';
 import type { HostId, RunId, TaskId } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { ReviewNews } from '../../protocol/values/review.ts';
+import { removeProjects } from '../../sandbox/processes/containers.ts';
+import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
+import type { Sandboxes } from '../../sandbox/sandbox.ts';
 import type { CheckpointFiles } from '../checkpoint/files.ts';
 import { endingOf, refused } from '../ending.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { ForgeFor } from '../forge/forge.ts';
-import { markGit } from '../git.ts';
-import { removeProjects } from '../processes/containers.ts';
-import { ProcessTree } from '../processes/process-tree.ts';
 import type { identityFor } from '../publish/identity.ts';
 import type { AskForReview, GiveReview } from '../review/for-others.ts';
 import { reviewForOthers } from '../review/for-others.ts';
-import type { Sandboxes } from '../sandbox/sandbox.ts';
-import type { SetupSettings } from '../setup/choose.ts';
 import type { Catalogue } from '../specialists/catalogue.ts';
-import type { VerifySettings } from '../verify/choose.ts';
-import type { FreeBytes } from '../workspace/space.ts';
+import type { VerifySettings } from '../testing/choose.ts';
 import { type JobParts, partsOf } from './job-parts.ts';
 import { JobRun } from './job-run.ts';
 

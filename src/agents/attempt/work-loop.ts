@@ -1,21 +1,22 @@
+import { type Complaint, complaintText, describeComplaint } from '../../git/commit/complaint.ts';
+import type { Snapshot } from '../../git/commit/snapshot.ts';
+import { onlyWorkflows } from '../../git/commit/workflows.ts';
+import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
+import { type Chosen, runVerify } from '../../project/verify/run.ts';
+import type { Verdict } from '../../project/verify/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { PcTrouble } from '../../sandbox/pc-trouble.ts';
+import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
-import { PcTrouble } from '../pc-trouble.ts';
 import { remarksFor } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/second-look.ts';
-import type { Sandbox } from '../sandbox/sandbox.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import { type Chosen, chooseVerify } from '../verify/choose.ts';
-import { runVerify } from '../verify/run.ts';
-import { describeVerdict, fixText, needsUnpublished, type Verdict } from '../verify/verdict.ts';
-import { type Complaint, complaintText, describeComplaint } from '../workspace/commit/complaint.ts';
-import type { Snapshot } from '../workspace/commit/snapshot.ts';
-import { onlyWorkflows } from '../workspace/commit/workflows.ts';
-import { hasFilledDisk, SpaceWatch } from '../workspace/space.ts';
+import { chooseVerify } from '../testing/choose.ts';
+import { describeVerdict, fixText, needsUnpublished } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
 import type { Notes } from './notes.ts';
@@ -89,12 +90,14 @@ export class WorkLoop {
   fetched: Promise<boolean> | null = null;
   /** Whether everything was stopped because the agent has filled the disk. */
   hasFilledDisk = false;
+  review: Review | null;
   #template: PullTemplate | null = null;
   readonly #space: SpaceWatch;
   readonly #signal: AbortSignal;
 
   constructor(parts: WorkParts) {
     this.#parts = parts;
+    this.review = parts.workspace.reviewTrailer;
     this.#space = new SpaceWatch(parts.workspace.folder, parts.freeBytes);
     this.#signal = AbortSignal.any([parts.signal, this.#space.signal]);
     const onEvent = (event: ExecutorEvent): void => {
@@ -143,7 +146,7 @@ export class WorkLoop {
       const review = problem === null && !notes.isWaiting ? await this.#reviewOnce(result) : null;
       const told = problem ?? (review !== null ? remarksFor(review.said ?? '') : notes.isWaiting ? '' : null);
       if (told === null || !this.#runs.canGoOn) {
-        workspace.review ??= review && { ...review, isAnswered: false };
+        if (review !== null) this.#keep({ ...review, isAnswered: false });
         break;
       }
       if (result.type === 'finished') await workspace.leaveOutSince(result.commit, this.#signal);
@@ -151,8 +154,8 @@ export class WorkLoop {
       else say(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
       const next = await this.#runAgent(chosen, told);
       // Until now, the remarks would be lost with this PC, so the next attempt would have to ask for them again.
-      if (next.type === 'finished' || next.type === 'failed')
-        workspace.review ??= review && { ...review, isAnswered: next.type === 'finished' };
+      if (review !== null && (next.type === 'finished' || next.type === 'failed'))
+        this.#keep({ ...review, isAnswered: next.type === 'finished' });
       if (next.type === 'failed') return this.#fallBack(result, finished, next.reason);
       if (next.type !== 'finished') return this.#unfinished(next);
       said = joined(said, next.summary);
@@ -168,9 +171,9 @@ export class WorkLoop {
    * the review. What is added to a pull request is read by people already.
    */
   async #reviewOnce(result: Judged): Promise<Review | null> {
-    const { job, reviewer, workspace, checkpointer, notes, say } = this.#parts;
+    const { job, reviewer, checkpointer, notes, say } = this.#parts;
     const isOpen = job.task.body.source.type === 'pull';
-    if (reviewer === null || isOpen || workspace.review !== null || result.type !== 'finished') return null;
+    if (reviewer === null || isOpen || this.review !== null || result.type !== 'finished') return null;
     if (!this.#isSaved) await checkpointer.make(result.commit);
     this.#isSaved = true;
     say(`${reviewer.name} reviews the change`);
@@ -180,8 +183,13 @@ export class WorkLoop {
     const review = await reviewChange(parts, result.commit);
     say(describeReview(review));
     if (review.remarks) return review;
-    if (!notes.isWaiting || !this.#runs.canGoOn) workspace.review = review;
+    if (!notes.isWaiting || !this.#runs.canGoOn) this.#keep(review);
     return null;
+  }
+
+  #keep(review: Review): void {
+    this.review = review;
+    this.#parts.workspace.reviewTrailer = review;
   }
 
   /** Falls back to the result of an earlier run of the agent. Fails if none could be published. */

@@ -1,9 +1,9 @@
 import { messageOf } from '../../base/exit.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import type { Progress, Saving } from '../../git/workspace/workspace-parts.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
-import type { Workspace } from '../workspace/workspace.ts';
-import type { Progress, Saving } from '../workspace/workspace-parts.ts';
 import type { CheckpointFiles } from './files.ts';
 
 export interface CheckpointerParts extends Pick<Saving, 'whileStill'> {

@@ -1,15 +1,15 @@
 import { mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { writeFresh } from '../../base/fresh-file.ts';
+import { writeFresh } from '../../base/files/fresh-file.ts';
 import { clip, LastLines } from '../../base/lines.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import { branchOf } from '../../protocol/record.ts';
-import { agentEnvironment } from '../processes/environment.ts';
-import { hiddenAtHome, hiddenBeside } from '../sandbox/sharing.ts';
-import { programsIn } from '../sandbox/tools.ts';
+import { programsIn } from '../../sandbox/files/tools.ts';
+import { cutShort, type LimitedExit, runLimited } from '../../sandbox/limits/limited.ts';
+import { agentEnvironment } from '../../sandbox/processes/environment.ts';
+import { hiddenAtHome, hiddenBeside } from '../../sandbox/sharing.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usable } from './executor.ts';
-import { cutShort, type LimitedExit, runLimited } from './limited.ts';
 
 const tailLines = 10;
 const tailLine = 300;

@@ -1,17 +1,15 @@
+import type { Identity } from '../../git/commit/commit.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { leftUsd } from '../../protocol/values/money.ts';
-import type { OutputStream, SupervisedCommand } from '../processes/supervised.ts';
-import type { Needs } from '../sandbox/sandbox.ts';
+import type { TimeLimits } from '../../sandbox/limits/limited.ts';
+import type { OutputStream } from '../../sandbox/processes/supervised.ts';
+import type { Confine } from '../../sandbox/sandbox.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import type { Identity } from '../workspace/commit/commit.ts';
 
 /** The limits of one agent run. A run that reaches one of them has failed. */
-export interface RunLimits {
-  readonly wallMs: number;
-  /** The longest time without a line of output. */
-  readonly idleMs: number;
+export interface RunLimits extends TimeLimits {
   /** The maximum number of model calls. */
   readonly turns: number;
   /** Null if nobody has set a limit. Executors whose key is billed by use then apply `defaultCostUsd`. */
@@ -44,7 +42,7 @@ export interface ExecutorContext {
   readonly followUp: string | null;
   readonly limits: RunLimits;
   /** Confines a command to what belongs to the attempt. The executor must pass every command through it. */
-  readonly confine: (command: SupervisedCommand, needs: Needs) => Promise<SupervisedCommand>;
+  readonly confine: Confine;
   /** Whether `confine` puts commands into a sandbox. */
   readonly isConfined: boolean;
   /** The agent's working folder: its clone, or the task's folder in it. */

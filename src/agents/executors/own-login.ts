@@ -1,9 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readPlainFile } from '../../base/files/plain-file.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { readPlainFile } from '../plain-file.ts';
-import type { LoginNeeds } from '../sandbox/sandbox.ts';
-import { learnFile } from '../setup/learn-file.ts';
+import { learnFile } from '../../project/setup/learn-file.ts';
+import type { LoginNeeds } from '../../sandbox/sandbox.ts';
 
 const maxBytes = 1024 * 1024;
 

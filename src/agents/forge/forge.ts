@@ -1,11 +1,11 @@
+import type { Checks } from '../../git/commit/commit.ts';
+import type { GitRemote } from '../../git/git.ts';
 import type { Picture } from '../../github/attachments.ts';
 import type { Reply } from '../../github/text/replies.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Fork, Repository } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
-import type { GitRemote } from '../git.ts';
-import type { Checks } from '../workspace/commit/commit.ts';
 
 /** The last commit of a branch. `task` and `attempt` are null if the mesh did not make the commit. */
 export interface BranchTip extends Checks {

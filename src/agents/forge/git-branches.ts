@@ -1,11 +1,10 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
+import { parseReview, parseVerified } from '../../git/commit/commit.ts';
+import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.ts';
+import { initBare } from '../../git/mirror.ts';
 import { type CommitId, commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
-import { GitError, type GitErrorCode, type GitRemote, git } from '../git.ts';
-import { parseReview } from '../review/review.ts';
-import { parseVerified } from '../workspace/commit/commit.ts';
-import { initBare } from '../workspace/mirror.ts';
 import type { BranchTip, Push, Pushed } from './forge.ts';
 import { refusalIn } from './refusal.ts';
 

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
+import type { GitRemote } from '../../git/git.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { GitRemote } from '../git.ts';
 import type { BranchTip, Forge, PullRequestDraft, Push, Pushed } from './forge.ts';
 import { pushBranch, readTip } from './git-branches.ts';
 

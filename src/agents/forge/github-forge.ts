@@ -1,4 +1,6 @@
 import { tmpdir } from 'node:os';
+import { isWorkOf } from '../../git/commit/commit.ts';
+import { GitError, type GitRemote } from '../../git/git.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import {
   type GitHub,
@@ -13,8 +15,6 @@ import { loadFile, loadPicture, type Picture } from '../../github/attachments.ts
 import type { Reply } from '../../github/text/replies.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import { GitError, type GitRemote } from '../git.ts';
-import { isWorkOf } from '../workspace/commit/commit.ts';
 import type { BranchTip, Forge, PullRequestDraft, Push, Pushed } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git-branches.ts';
 

@@ -1,4 +1,4 @@
-import type { GitError } from '../git.ts';
+import type { GitError } from '../../git/git.ts';
 
 /**
  * Why the server refused a push, in its own words; null if it did not refuse it. `git push --porcelain` prints

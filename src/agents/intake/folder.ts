@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { GitError, git } from '../git.ts';
+import { GitError, git } from '../../git/git.ts';
 import { RepositoryError } from './errors.ts';
 
 /** Facts about a folder on this PC, read with the person's own git configuration. */

@@ -1,10 +1,10 @@
+import { WorkspaceError } from '../../git/errors.ts';
+import { GitError, type GitRemote, git } from '../../git/git.ts';
+import { defaultBase } from '../../git/mirror.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { type Repository, repositoryText } from '../../protocol/record.ts';
 import { commitAt } from '../forge/git-branches.ts';
-import { GitError, type GitRemote, git } from '../git.ts';
-import { WorkspaceError } from '../workspace/errors.ts';
-import { defaultBase } from '../workspace/mirror.ts';
 import { RepositoryError } from './errors.ts';
 
 /** The part of a repository that a task changes. */

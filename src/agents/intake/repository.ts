@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../base/run.ts';
 import { copied, referenceIn } from '../../base/typed/reference.ts';
+import { folderId } from '../../git/folder-id.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { type Repository, repositoryText } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
-import { folderId } from '../folder-id.ts';
 import { RepositoryError } from './errors.ts';
 import { expandedUrl, originUrlOf, rootOf } from './folder.ts';
 

@@ -1,8 +1,8 @@
+import { WorkspaceError } from '../../git/errors.ts';
+import type { Mirror } from '../../git/mirror.ts';
 import { branchesOf, type Task } from '../../protocol/record.ts';
 import type { BranchTip } from '../forge/forge.ts';
 import { tipIn } from '../forge/git-branches.ts';
-import { WorkspaceError } from '../workspace/errors.ts';
-import type { Mirror } from '../workspace/mirror.ts';
 import { judgeTip } from './tip.ts';
 
 /** A result that the task has published, and its branch. */

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
+import { commitTree, type Identity, meshIdentity } from '../../git/commit/commit.ts';
+import { GitError, git } from '../../git/git.ts';
 import type { Repository } from '../../protocol/record.ts';
-import { GitError, git } from '../git.ts';
 import { settingFor } from '../intake/repository.ts';
-import { commitTree, type Identity, meshIdentity } from '../workspace/commit/commit.ts';
 
 /**
  * The author of a published commit: the person who owns this PC, as named in their git configuration, who signs it if that says so. If the repository

@@ -1,12 +1,15 @@
 import { allEnded } from '../../base/all-ended.ts';
+import { onlyWorkflows } from '../../git/commit/workflows.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { onlyWorkflows } from '../workspace/commit/workflows.ts';
-import type { Workspace } from '../workspace/workspace.ts';
+import type { Review } from '../review/review.ts';
+import { describeWork } from './describe.ts';
 import type { Published, Publisher } from './publisher.ts';
 import type { WorkDescription } from './pull-request.ts';
 
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
+  readonly review: Review | null;
   readonly commit: CommitId;
   /** Whether the repository was fetched after the work was finished. */
   readonly isCurrent: boolean;
@@ -23,7 +26,7 @@ interface Parts {
 /** Publishes the part of the work that may be published. @throws WorkspaceError if there is none. */
 export async function publishWork(
   { task, workspace, publisher, signal, say }: Parts,
-  { commit: work, isCurrent, summary, verdict }: FinishedWork,
+  { commit: work, isCurrent, summary, verdict, review }: FinishedWork,
 ): Promise<Published> {
   const isMore = task.body.source.type === 'pull';
   const [{ commit, leftOut }, isNewBranch] = await allEnded([
@@ -34,7 +37,13 @@ export async function publishWork(
   say(`publishing ${commit.slice(0, 10)}`);
   const { publishDir, base } = workspace;
   // Only the text of the pull request needs this, so the push need not wait for it.
-  const describing = workspace.describe(commit, signal).then((about) => ({ summary, verdict, leftOut, ...about }));
+  const describing = describeWork(workspace, commit, task, signal).then((about) => ({
+    summary,
+    verdict,
+    review,
+    leftOut,
+    ...about,
+  }));
   const publishing = isMore
     ? publisher.addToPull(commit, base.commit, publishDir, describing)
     : publisher.publish(commit, publishDir, describing, isNewBranch);

@@ -1,8 +1,9 @@
+import type { Checks } from '../../git/commit/commit.ts';
+import { answerIn } from '../../git/pull-branch.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { Checks } from '../workspace/commit/commit.ts';
-import { answerIn } from '../workspace/pull-branch.ts';
-import type { WorkspaceParts } from '../workspace/workspace-parts.ts';
+import type { PublishedResult } from './free-branch.ts';
 
 /** Work that the mesh has published for a task already. */
 export interface PublishedWork {
@@ -13,15 +14,15 @@ export interface PublishedWork {
   readonly branch?: string;
 }
 
-/** For a task about a pull request, this is a commit that answers the same event. `tip` is that of the branch. */
+/** For a task about a pull request, this is a commit that answers the same event. */
 export async function publishedWork(
-  { task, mirror, event, result }: WorkspaceParts,
-  tip: CommitId,
-  { notes = [] }: Job,
+  { workspace, result }: { readonly workspace: Workspace; readonly result: PublishedResult | null },
+  { task, notes = [] }: Job,
+  event: string,
   signal: AbortSignal,
 ): Promise<PublishedWork | null> {
   if (task.body.source.type === 'pull') {
-    const commit = await answerIn(mirror.dir, tip, event, signal);
+    const commit = await answerIn(workspace.mirror.dir, workspace.base.commit, event, signal);
     return commit && { commit, checks: null };
   }
   // I17: nobody knows which notes the agent of that commit has heard.

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPassing, retrying } from '../../base/retry.ts';
+import type { Checks } from '../../git/commit/commit.ts';
 import { type Changes, repliesTo, splitReplies } from '../../github/text/replies.ts';
+import { isVerified, verdictOf } from '../../project/verify/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import { branchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
@@ -8,8 +10,6 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { type Ending, failed } from '../ending.ts';
 import type { Forge } from '../forge/forge.ts';
-import { isVerified, verdictOf } from '../verify/verdict.ts';
-import type { Checks } from '../workspace/commit/commit.ts';
 import type { Grant, Grants } from './grants.ts';
 import { pullRequestText, type WorkDescription } from './pull-request.ts';
 import { judgePullTip, judgeTip } from './tip.ts';

@@ -1,14 +1,15 @@
+import { harmlessLine } from '../../base/harmless.ts';
 import { oneLine } from '../../base/lines.ts';
+import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
+import type { LeftOut } from '../../git/commit/workflows.ts';
 import { fenced } from '../../github/text/fenced.ts';
-import { harmlessLine } from '../../github/text/harmless.ts';
 import { summaryText } from '../../github/text/summary.ts';
+import type { Verdict } from '../../project/verify/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { shortTask } from '../../protocol/values/ids.ts';
 import { usdText } from '../../protocol/values/money.ts';
 import { type Review, reviewText } from '../review/review.ts';
-import { type Verdict, verdictText } from '../verify/verdict.ts';
-import type { WeakenedTests } from '../workspace/commit/checks/weakened-tests.ts';
-import type { LeftOut } from '../workspace/commit/workflows.ts';
+import { verdictText } from '../testing/verdict-text.ts';
 
 /** What a pull request says about the work, besides the task. */
 export interface WorkDescription {

@@ -3,6 +3,10 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { unpackCheckpoint } from '../../git/bundle.ts';
+import { removeFolder } from '../../git/folders.ts';
+import { fetchCommit } from '../../git/mirror.ts';
+import { makeCopy } from '../../git/workspace/copy.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -10,10 +14,6 @@ import type { ReviewNews, ReviewRequest } from '../../protocol/values/review.ts'
 import { AgentRuns } from '../attempt/agent-runs.ts';
 import type { JobParts } from '../attempt/job-parts.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
-import { unpackCheckpoint } from '../workspace/bundle.ts';
-import { removeFolder } from '../workspace/folders.ts';
-import { fetchCommit } from '../workspace/mirror.ts';
-import { makeCopy } from './copy.ts';
 import { reviewer as specialist } from './remarks.ts';
 
 /** Asks the free PCs that have the agent. Null if none of them has reviewed the work. */

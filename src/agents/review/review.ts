@@ -1,25 +1,13 @@
+import { harmless, harmlessLine } from '../../base/harmless.ts';
+import type { ReviewTrailer } from '../../git/commit/commit.ts';
 import { fenced } from '../../github/text/fenced.ts';
-import { harmless, harmlessLine } from '../../github/text/harmless.ts';
 
 /** What came of letting another agent read a change before it is published. */
-export interface Review {
-  /** The name of the other agent's executor. */
-  readonly by: string;
-  /** How many mistakes it has found; null if it has not reviewed the change. */
-  readonly remarks: number | null;
+export interface Review extends ReviewTrailer {
   /** The remarks, or why there is no review. Absent if only an earlier attempt knew. */
   readonly said?: string;
   /** Whether the first agent has finished its work again after the remarks. Absent if unknown. */
   readonly isAnswered?: boolean;
-}
-
-/** As stored in a commit: `codex 2`, or `codex failed`. */
-export const reviewMark = ({ by, remarks }: Review): string => `${by} ${remarks ?? 'failed'}`;
-
-export function parseReview(mark: string | undefined): Review | null {
-  const [, by, remarks] = /^([a-z-]{1,50}) (\d{1,2}|failed)$/.exec(mark?.trim() ?? '') ?? [];
-  if (by === undefined || remarks === undefined) return null;
-  return { by, remarks: remarks === 'failed' ? null : Number(remarks) };
 }
 
 /** One line for a log. */

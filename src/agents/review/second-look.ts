@@ -1,11 +1,11 @@
 import { messageOf } from '../../base/exit.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { ReviewNews, ReviewRequest } from '../../protocol/values/review.ts';
+import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
-import type { Sandbox } from '../sandbox/sandbox.ts';
-import type { Workspace } from '../workspace/workspace.ts';
 import type { AskForReview } from './for-others.ts';
 import { remarksIn, reviewPrompt, reviewer as specialist } from './remarks.ts';
 import type { Review } from './review.ts';

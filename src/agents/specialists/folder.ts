@@ -5,7 +5,7 @@ import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
 import { readText, TextError } from '../../base/typed/text-file.ts';
 import { byText } from '../../protocol/values/ids.ts';
-import { ownFile } from '../processes/own-files.ts';
+import { ownFile } from '../../sandbox/processes/own-files.ts';
 import { type NoSpecialist, type Parsed, parseSpecialist } from './parse.ts';
 import type { FiledSpecialist, Origin, SpecialistFolder, SpecialistProblem } from './specialist.ts';
 

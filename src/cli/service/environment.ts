@@ -1,6 +1,6 @@
-import { certificateVariables } from '../../agents/processes/environment.ts';
 import { quoted } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
+import { certificateVariables } from '../../sandbox/processes/environment.ts';
 import type { Context } from '../context.ts';
 
 /** What a peer reads from its environment. It gets PEER_HOME and PATH from its start script. */

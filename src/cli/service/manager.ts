@@ -1,6 +1,6 @@
 import { delimiter } from 'node:path';
-import { programIn } from '../../agents/processes/search-path.ts';
 import { usageError } from '../../base/exit.ts';
+import { programIn } from '../../sandbox/processes/search-path.ts';
 import type { Context } from '../context.ts';
 import { launchd } from './launchd.ts';
 import { systemd } from './systemd.ts';

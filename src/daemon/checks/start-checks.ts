@@ -7,9 +7,6 @@ import {
   type Reviewer,
 } from '../../agents/executors/choose.ts';
 import { PriceList } from '../../agents/executors/gate/prices.ts';
-import { openSandboxes } from '../../agents/sandbox/open-sandboxes.ts';
-import { noSandboxes, type Sandboxes } from '../../agents/sandbox/sandbox.ts';
-import { sharing } from '../../agents/sandbox/sharing.ts';
 import { type Catalogue, doubtsIn, readCatalogue } from '../../agents/specialists/catalogue.ts';
 import { problemText } from '../../agents/specialists/specialist.ts';
 import { clipped, nameText, printable } from '../../base/console-text.ts';
@@ -25,6 +22,9 @@ import { readIdentity } from '../../peer/home/identity.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { keptName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
+import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
+import { noSandboxes, type Sandboxes } from '../../sandbox/sandbox.ts';
+import { sharing } from '../../sandbox/sharing.ts';
 import { commandTrouble } from '../command-program.ts';
 import { configFor } from '../config.ts';
 import type { Offer } from '../offer.ts';

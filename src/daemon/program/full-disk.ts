@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { freeBytesOf } from '../../agents/workspace/space.ts';
-import { firstError } from '../../base/opened.ts';
+import { firstError } from '../../base/files/opened.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { freeBytesOf } from '../../git/space.ts';
 import { whyUnwritable } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { StoreError } from '../../peer/store/store.ts';

@@ -2,7 +2,7 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { checkPlace } from '../../agents/intake/place.ts';
 import { parseIssue } from '../../agents/intake/repository.ts';
 import { CliError } from '../../base/exit.ts';
-import { expectedFolder, innerFolder } from '../../base/inner-folder.ts';
+import { expectedFolder, innerFolder } from '../../base/files/inner-folder.ts';
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { ForgeError } from '../../github/api/errors.ts';

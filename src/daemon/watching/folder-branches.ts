@@ -1,5 +1,5 @@
-import { GitError, git } from '../../agents/git.ts';
 import { needsPersonMs } from '../../facts/groups.ts';
+import { GitError, git } from '../../git/git.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';

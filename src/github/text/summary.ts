@@ -1,6 +1,6 @@
+import { harmless, harmlessCode } from '../../base/harmless.ts';
 import { clip } from '../../base/lines.ts';
 import { fenced } from './fenced.ts';
-import { harmless, harmlessCode } from './harmless.ts';
 import { withoutInvisible } from './invisible.ts';
 import { rewritten, type Style } from './rewrite.ts';
 

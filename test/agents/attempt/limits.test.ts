@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { noSandboxes } from '../../../src/agents/sandbox/sandbox.ts';
-import { sharing } from '../../../src/agents/sandbox/sharing.ts';
+import { noSandboxes } from '../../../src/sandbox/sandbox.ts';
+import { sharing } from '../../../src/sandbox/sharing.ts';
 import { usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
 

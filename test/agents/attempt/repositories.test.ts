@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitForge } from '../../../src/agents/forge/git-forge.ts';
-import { claudeIdentity } from '../../../src/agents/workspace/commit/commit.ts';
+import { claudeIdentity } from '../../../src/git/commit/commit.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { answerGit, gitRequestOf } from '../../support/git-server.ts';
 import { git } from '../../support/repository.ts';

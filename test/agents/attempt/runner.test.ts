@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
-import { GitError } from '../../../src/agents/git.ts';
+import { GitError } from '../../../src/git/git.ts';
 import { branchOf } from '../../../src/protocol/record.ts';
 import { git } from '../../support/repository.ts';
 import { usePc, validMs, writes } from '../pc.ts';

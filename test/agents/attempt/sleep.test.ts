@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { AgentRuns, type AgentRunsParts } from '../../../src/agents/attempt/agent-runs.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
-import { noSandbox } from '../../../src/agents/sandbox/sandbox.ts';
+import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 
 afterEach(() => vi.restoreAllMocks());

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Forge } from '../../../src/agents/forge/forge.ts';
-import { git as runGit } from '../../../src/agents/git.ts';
+import { git as runGit } from '../../../src/git/git.ts';
 import { branchesOf, git, makeBareRepository } from '../../support/repository.ts';
 import { Publisher, taskOf } from './commits.ts';
 

@@ -1,10 +1,10 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { folderId } from '../../../src/agents/folder-id.ts';
 import { checkPlace } from '../../../src/agents/intake/place.ts';
 import { originOf, parseRepository } from '../../../src/agents/intake/repository.ts';
 import { identityFor } from '../../../src/agents/publish/identity.ts';
+import { folderId } from '../../../src/git/folder-id.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 import { useFolder } from '../support.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../src/agents/workspace/commit/commit.ts';
+import type { Identity } from '../../../src/git/commit/commit.ts';
 import { branchOf, type Task } from '../../../src/protocol/record.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { identityFor } from '../../../src/agents/publish/identity.ts';
-import { meshIdentity } from '../../../src/agents/workspace/commit/commit.ts';
+import { meshIdentity } from '../../../src/git/commit/commit.ts';
 import { useFolder } from '../support.ts';
 
 const folder = useFolder();

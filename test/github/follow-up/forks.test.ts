@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { GitHubForge } from '../../../src/agents/forge/github-forge.ts';
-import { Mirrors } from '../../../src/agents/workspace/mirror.ts';
+import { Mirrors } from '../../../src/git/mirror.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { Follower, type FollowUpDraft, type FollowUpTask } from '../../../src/github/follow-up/follower.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { programIn } from '../../../src/agents/processes/search-path.ts';
+import { programIn } from '../../../src/sandbox/processes/search-path.ts';
 import { freePort } from '../free-port.ts';
 import { waitFor } from '../wait.ts';
 import { type Script, scriptedModel } from './scripted-model.ts';

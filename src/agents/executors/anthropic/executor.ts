@@ -1,13 +1,14 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { writeFresh } from '../../../base/fresh-file.ts';
+import { writeFresh } from '../../../base/files/fresh-file.ts';
 import { nodeProgram } from '../../../base/node-program.ts';
-import { agentEnvironment } from '../../processes/environment.ts';
-import { openInputPipe } from '../../processes/input-pipe.ts';
-import { ownFile } from '../../processes/own-files.ts';
-import type { SupervisedCommand } from '../../processes/supervised.ts';
-import { claudeIdentity } from '../../workspace/commit/commit.ts';
+import { claudeIdentity } from '../../../git/commit/commit.ts';
+import { cutShort, type LimitedExit, lastOutput, newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
+import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
+import { ownFile } from '../../../sandbox/processes/own-files.ts';
+import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import {
   commandShare,
   costLimitOf,
@@ -21,7 +22,6 @@ import type { KeyGate } from '../gate/gate-server.ts';
 import { Meter } from '../gate/meter.ts';
 import { PriceList } from '../gate/prices.ts';
 import { Refusals } from '../gate/refusals.ts';
-import { cutShort, type LimitedExit, lastOutput, newComplaints, runLimited } from '../limited.ts';
 import { isFree, ownModelText, serverTrouble } from '../own-model.ts';
 import { codePlaces } from './places.ts';
 import { type AnthropicSettings, modelId } from './settings.ts';

@@ -1,6 +1,6 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Needs } from '../../sandbox/sandbox.ts';
+import type { Needs } from '../../../sandbox/sandbox.ts';
 import type { ExecutorContext } from '../executor.ts';
 import type { KeyGate } from '../gate/gate-server.ts';
 import { linkConversations } from './plan.ts';

@@ -1,8 +1,8 @@
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { agentEnvironment } from '../../processes/environment.ts';
-import type { SupervisedCommand } from '../../processes/supervised.ts';
-import { innerShell } from '../../sandbox/inner-shell.ts';
+import { innerShell } from '../../../sandbox/inner-shell.ts';
+import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { commandShare, costLimitOf, type ExecutorContext, type RunLimits } from '../executor.ts';
 import type { KeyGate } from '../gate/gate-server.ts';
 import { modelOf, type OwnModel } from '../own-model.ts';

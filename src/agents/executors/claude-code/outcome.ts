@@ -1,8 +1,8 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { cutShort, type LimitedExit, lastOutput } from '../../../sandbox/limits/limited.ts';
 import type { ExecutorOutcome, RunLimits } from '../executor.ts';
 import { isDown, outage } from '../gate/refusals.ts';
-import { cutShort, type LimitedExit, lastOutput } from '../limited.ts';
 import type { ResultEvent } from './events.ts';
 import { isBilled, type Login } from './settings.ts';
 import type { Transcript } from './transcript.ts';

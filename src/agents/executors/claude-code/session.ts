@@ -1,7 +1,7 @@
 import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFresh } from '../../../base/fresh-file.ts';
-import { readPlainFile } from '../../plain-file.ts';
+import { writeFresh } from '../../../base/files/fresh-file.ts';
+import { readPlainFile } from '../../../base/files/plain-file.ts';
 
 /**
  * The session that is saved with the work: the CLI's `projects` folder and the id of the current conversation. The CLI

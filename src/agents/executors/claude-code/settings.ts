@@ -1,6 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { agentEnvironment } from '../../processes/environment.ts';
+import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { Key } from '../gate/key-gate.ts';
 import { ownModel } from '../own-model.ts';
 

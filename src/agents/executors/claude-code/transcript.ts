@@ -1,6 +1,6 @@
 import { firstLine } from '../../../base/lines.ts';
 import { keepNewest } from '../../../protocol/values/keep-newest.ts';
-import type { OutputStream } from '../../processes/supervised.ts';
+import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import { JsonLines } from '../cli/json-lines.ts';
 import { denied, maxProgress, output, progress } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';

@@ -1,6 +1,6 @@
 import { MaxLine } from '../../../base/lines.ts';
 import { parseJson } from '../../../base/parse-json.ts';
-import type { OutputStream } from '../../processes/supervised.ts';
+import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import { output } from './output.ts';
 

@@ -1,6 +1,6 @@
 import { isAbsolute, relative } from 'node:path';
 import { clip } from '../../../base/lines.ts';
-import type { OutputStream } from '../../processes/supervised.ts';
+import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorEvent, ExecutorOutcome, Unusable } from '../executor.ts';
 
 export const maxProgress = 300;

@@ -1,7 +1,7 @@
 import { open, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { run } from '../../../base/run.ts';
-import { isProgram, programIn } from '../../processes/search-path.ts';
+import { isProgram, programIn } from '../../../sandbox/processes/search-path.ts';
 import type { Unusable } from '../executor.ts';
 import type { Product } from './version.ts';
 

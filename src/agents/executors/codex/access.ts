@@ -1,6 +1,6 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Needs } from '../../sandbox/sandbox.ts';
+import type { Needs } from '../../../sandbox/sandbox.ts';
 import type { OpenAiGate } from './gate/openai-gate.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';

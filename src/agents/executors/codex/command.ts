@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { agentEnvironment } from '../../processes/environment.ts';
-import type { SupervisedCommand } from '../../processes/supervised.ts';
+import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorContext } from '../executor.ts';
 import { repositoryGuidance, rootOf } from '../guidance.ts';
 import type { Access } from './access.ts';

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { run as runProgram } from '../../../base/run.ts';
+import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { codexIdentity } from '../../workspace/commit/commit.ts';
+import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { Asked } from '../cli/asked.ts';
 import { declined, noted } from '../cli/output.ts';
 import type { Program } from '../cli/program.ts';
@@ -9,7 +10,6 @@ import { newerText } from '../cli/version.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
 import { PriceList } from '../gate/prices.ts';
 import { outage } from '../gate/refusals.ts';
-import { newComplaints, runLimited } from '../limited.ts';
 import { askVersion, codex, type Version } from './abilities.ts';
 import { gateAccess, ownAccess } from './access.ts';
 import { codexCommand, type Start } from './command.ts';

@@ -1,6 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { agentEnvironment } from '../../processes/environment.ts';
+import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 
 /** A key that is billed by use. Agents use it through the peer's gate. */
 export interface OpenAiKey {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Ended, outcomeOf, type RunOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
-import type { LimitedExit } from '../../../../src/agents/executors/limited.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
+import type { LimitedExit } from '../../../../src/sandbox/limits/limited.ts';
 import { hear, recorded } from './support.ts';
 
 const exited = (code: number | null, signal: string | null = null): LimitedExit => ({

@@ -1,5 +1,5 @@
 import { firstLine } from '../../../../base/lines.ts';
-import type { OutputStream } from '../../../processes/supervised.ts';
+import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
 import { JsonLines } from '../../cli/json-lines.ts';
 import { denied, maxProgress, output, progress } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';

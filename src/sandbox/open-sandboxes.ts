@@ -1,0 +1,41 @@
+import { homedir } from 'node:os';
+import { delimiter } from 'node:path';
+import { run } from '../base/run.ts';
+import { Bubblewrap, probeArgs } from './bubblewrap.ts';
+import { type Lookup, systemLookup } from './network/dial.ts';
+import { programIn } from './processes/search-path.ts';
+import type { Sandboxes } from './sandbox.ts';
+import { whyNot } from './why-not.ts';
+
+export interface SandboxOptions {
+  /** `require` works like `auto` here; the caller refuses to continue without a sandbox. */
+  readonly mode: 'auto' | 'require' | 'off';
+  readonly peerHome: string;
+  /** What the person allows agents to reach: `host`, `*.host`, each with or without `:port`, or addresses. */
+  readonly allowHosts: readonly string[];
+  /** The name or path of bubblewrap. */
+  readonly program?: string;
+  readonly lookup?: Lookup;
+}
+
+export type OpenedSandboxes =
+  | { readonly type: 'sandbox'; readonly sandboxes: Sandboxes }
+  /** The reason includes the fix. */
+  | { readonly type: 'none'; readonly reason: string };
+
+/** Finds out by a trial run whether this PC can confine agents. */
+export async function openSandboxes(options: SandboxOptions): Promise<OpenedSandboxes> {
+  const { mode, peerHome, allowHosts, program = 'bwrap', lookup = systemLookup } = options;
+  if (mode === 'off') return none('switched off: `--sandbox auto` switches it on');
+  if (process.platform !== 'linux') return none(`there is none for ${process.platform}: run the peer on Linux`);
+  // Use the peer's own PATH: an agent's may differ.
+  const found = await programIn((process.env.PATH ?? '').split(delimiter), program);
+  if (found === null) return none("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
+  const probe = await run(found, await probeArgs());
+  if (probe.failed) return none(await whyNot(probe.stderr));
+  const parts = { program: found, personHome: homedir(), peerHome, allowHosts, lookup };
+  const open: Sandboxes['open'] = (onDenied) => new Bubblewrap(parts, onDenied);
+  return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
+}
+
+const none = (reason: string): OpenedSandboxes => ({ type: 'none', reason });

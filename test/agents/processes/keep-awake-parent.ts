@@ -1,5 +1,0 @@
-/** A process that keeps the PC awake until a test kills it. */
-import { keepAwake } from '../../../src/agents/processes/keep-awake.ts';
-
-keepAwake(() => console.log('unable'));
-setInterval(() => {}, 60_000);

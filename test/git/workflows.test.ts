@@ -1,0 +1,101 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { Workspace } from '../../src/git/workspace/workspace.ts';
+import { person, personPushes } from '../agents/support.ts';
+import { agent, committed, runAgent, show, signal, useWorkspaces } from './support.ts';
+
+const at = useWorkspaces();
+const ci = '.github/workflows/ci.yml';
+
+const publishable = async (workspace: Workspace) => workspace.publishable(await committed(workspace), signal);
+
+/** The changes of a commit, one file per line. */
+const changesOf = (workspace: Workspace, commit: string | null): string =>
+  show(workspace, 'show', '--format=', '--name-status', commit ?? 'none');
+
+describe('changes to workflows', () => {
+  test.each([
+    ['a new one', `mkdir -p .github/workflows; echo 'on: push' > .github/workflows/new.yml`],
+    ['a changed one', `echo 'on: push' > ${ci}`],
+    ['a removed one', `rm ${ci}`],
+    ['a moved one', `git mv ${ci} a.yml; git rm -q --cached a.yml; rm a.yml`],
+    ['a committed one', `echo 'on: push' > ${ci}; git commit -qam x`],
+    ['a local action', 'mkdir -p .github/actions/a; echo "runs: {}" > .github/actions/a/action.yml'],
+    ['a link in their place', 'rm -r .github/workflows; ln -s ../packages .github/workflows'],
+    ['a file in their place', 'rm -r .github; echo x > .github'],
+    ['a name that is not UTF-8', `printf x > "$(printf '.github/workflows/\\377.yml')"`],
+    ['those of other forges', 'echo x > .gitlab-ci.yml; mkdir .circleci; echo x > .circleci/config.yml'],
+  ])('are left out, and undone in the clone: %s', async (_, script) => {
+    personPushes(at.folder, { [ci]: 'on: pull_request\n' });
+    const workspace = await at.open();
+    agent(workspace, `echo b > a.txt; ${script}`);
+    const { commit, leftOut } = await publishable(workspace);
+    expect(changesOf(workspace, commit)).toBe('M\ta.txt');
+    expect(leftOut?.files).not.toEqual([]);
+    expect(runAgent(workspace.clone, `cat ${ci}; ls .github/workflows; ls -A`).split('\n')).toEqual([
+      'on: pull_request',
+      'ci.yml',
+      ...['.git', '.github', '.gitignore', 'a.txt', 'packages', ''],
+    ]);
+  });
+
+  test('are saved as a patch that restores them', async () => {
+    personPushes(at.folder, { [ci]: 'on: pull_request\n' });
+    const workspace = await at.open();
+    agent(
+      workspace,
+      `echo b > a.txt; echo 'on: push' > ${ci}; echo x > Jenkinsfile; head -c 99 /dev/zero > .travis.yml`,
+    );
+    const work = await committed(workspace);
+    const { commit, leftOut } = await workspace.publishable(work, signal);
+    const reviewer = join(at.folder, 'reviewer');
+    person(at.folder, 'clone', '--quiet', '--no-checkout', workspace.publishDir, reviewer);
+    person(reviewer, 'fetch', '--quiet', 'origin', `${commit}`, work);
+    person(reviewer, 'checkout', '--quiet', `${commit}`);
+    writeFileSync(join(at.folder, 'patch'), leftOut?.patch ?? '');
+    person(reviewer, 'apply', '--index', join(at.folder, 'patch'));
+    expect(person(reviewer, 'diff', '--cached', '--name-only', work)).toBe('');
+  });
+
+  test('are listed in the commit message, which is otherwise the same', async () => {
+    const workspace = await at.open();
+    agent(workspace, 'echo b > a.txt; mkdir -p .github/workflows; echo x > ".github/workflows/[skip ci].yml"');
+    const { commit } = await publishable(workspace);
+    expect(show(workspace, 'log', '-1', '--format=%B', commit ?? '')).toMatch(
+      /^Add a file\n\nMesh-Task: .*\nMesh-Attempt: 1\nMesh-Event: an-event\nMesh-Left-Out: \.github\/workflows\/\[\u200Bskip ci\]\.yml$/,
+    );
+  });
+
+  test('are published if a person allows it', async () => {
+    const workspace = await at.open({ allowWorkflows: true });
+    agent(workspace, 'mkdir -p .github/workflows; echo x > .github/workflows/x.yml');
+    const { commit, leftOut } = await publishable(workspace);
+    expect(changesOf(workspace, commit)).toBe('A\t.github/workflows/x.yml');
+    expect(leftOut).toBeNull();
+  });
+
+  test('leave no commit if there are no other changes', async () => {
+    const workspace = await at.open();
+    agent(workspace, 'mkdir -p .github/workflows; echo x > .github/workflows/x.yml');
+    expect(await publishable(workspace)).toMatchObject({
+      commit: null,
+      leftOut: { files: ['.github/workflows/x.yml'] },
+    });
+  });
+
+  test('are undone only inside the clone, even if a link leads out of it', async () => {
+    personPushes(at.folder, { [ci]: 'on: pull_request\n' });
+    const workspace = await at.open();
+    agent(workspace, `echo b > a.txt; echo 'on: push' > ${ci}; echo x > .github/workflows/new.yml`);
+    const work = await committed(workspace);
+    const outside = join(at.folder, 'outside');
+    mkdirSync(join(outside, 'workflows'), { recursive: true });
+    for (const name of ['ci.yml', 'new.yml']) writeFileSync(join(outside, 'workflows', name), 'mine');
+    agent(workspace, `rm -r .github; ln -s '${outside}' .github`);
+    await workspace.publishable(work, signal);
+    for (const name of ['ci.yml', 'new.yml']) {
+      expect(readFileSync(join(outside, 'workflows', name), 'utf8')).toBe('mine');
+    }
+  });
+});

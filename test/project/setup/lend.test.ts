@@ -1,0 +1,102 @@
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { lend } from '../../../src/project/setup/lend.ts';
+import { person } from '../../agents/support.ts';
+import { counted } from '../verify/support.ts';
+import { useSetup } from './support.ts';
+
+const { pc, start } = useSetup();
+
+const password = 'correct7horse8battery9staple';
+const text = `# for development\nNODE_ENV=production\nDB_PASSWORD="${password}"\nPORT=3000\n`;
+/** A file outside of the clone, as in a person's own checkout. */
+const from = (): string => join(pc.folder, 'mine.env');
+beforeEach(() => writeFileSync(from(), text));
+const lends = (path = '.env') => ({ setup: { lend: { [pc.origin]: { [path]: from() } } } });
+
+describe('a file that a person lends', () => {
+  test('is in the clone and in no commit, although git does not ignore it', async () => {
+    const executor = 'cat >&2; grep -c . config/.env > b.txt; git add --all; git commit -qm b';
+    const { job, published, log } = start({ ...lends('config/.env'), executor });
+    await published();
+    expect(pc.fileOf(job.task, 'b.txt')).toBe('4');
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
+    expect(await log()).toContain('- `config/.env` is a copy of a file that is not part of the repository.');
+  });
+
+  test('is there when the setup and the tests run', async () => {
+    const { published } = start({
+      setup: { ...lends().setup, commands: { [pc.origin]: 'cp .env seen' } },
+      executor: 'cp seen .gitignore; echo "reads .env" > b.txt; echo seen > .gitignore',
+      body: { verify: 'grep DB_PASSWORD .env' },
+      options: { verify: { commands: {}, maxFixes: 0 } },
+    });
+    expect(await published()).toMatchObject({ verified: true });
+  });
+
+  test('stays as it is, whatever the agent does to its copy', async () => {
+    const { job, published } = start({ ...lends(), executor: 'chmod u+w .env; echo x > .env; echo b > b.txt' });
+    await published();
+    expect(readFileSync(from(), 'utf8')).toBe(text);
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
+  });
+
+  test.each([
+    ['the file', 'git add --force .env', 'a file that was lent to it in `.env`'],
+    ['a copy of it', 'cp .env b.txt', 'a file that was lent to it in `b.txt`'],
+    ['a value', 'grep DB_PASS .env > b.txt', 'DB_PASSWORD in `b.txt`'],
+  ])('goes back to the agent if its work contains %s', async (_, leak, where) => {
+    const fix = 'git rm --quiet --cached .env; rm -f b.txt; echo "in production" > c.txt';
+    const executor = `${counted} cat >&2; if [ $n = 1 ]; then ${leak}; else ${fix}; fi; cat .env`;
+    const { job, published, log, reports } = start({ ...lends(), executor });
+    await published();
+    expect(await log()).toContain(`the agent left secrets in its work: ${where}`);
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'c.txt']);
+    for (const said of [await log(), JSON.stringify(reports.all)]) expect(said).not.toContain(password);
+    expect(await log()).toContain('NODE_ENV=production');
+  });
+
+  test('is in no checkpoint, and not in work that is kept on this PC', async () => {
+    const first = start({ ...lends(), executor: 'echo b > b.txt; echo ready; sleep 60' });
+    await first.said('ready');
+    const checkpoint = await first.handedOver();
+    expect(checkpoint === null ? null : pc.filesSaved(checkpoint)).toEqual(['a.txt', 'b.txt']);
+    const executor = 'git add --force .env; echo c > c.txt; echo ready; sleep 60';
+    const next = start({ ...lends(), body: { title: 'Another' }, executor });
+    await next.said('ready');
+    expect(await next.handedOver()).toBeNull();
+    const [kept = ''] = pc.clones();
+    const clone = join(pc.home, 'work', kept, 'clone');
+    expect([existsSync(join(clone, 'c.txt')), existsSync(join(clone, '.env'))]).toEqual([true, false]);
+  });
+
+  test.each([
+    ['this PC has no ', '/nowhere/.env', '.env'],
+    ['is not a file', '/usr', '.env'],
+    ['the repository has a file with this name', '/etc/hostname', 'a.txt'],
+    ['the repository has a link in the place of its folder', '/etc/hostname', 'link/deep/.env'],
+    ['the repository has a link in the place of its folder', '/etc/hostname', 'dangling/deep/.env'],
+    ['the repository has a file in the place of its folder', '/etc/hostname', 'a.txt/.env'],
+  ])('is left out if %s, and the agent is told what is missing', async (why, source, path) => {
+    const outside = join(pc.folder, 'outside');
+    mkdirSync(outside);
+    symlinkSync(outside, join(pc.folder, 'checkout', 'link'));
+    symlinkSync('/nowhere/at/all', join(pc.folder, 'checkout', 'dangling'));
+    pc.personPushes();
+    const setup = { lend: { [pc.origin]: { [path]: source } } };
+    const { published, log } = start({ setup, executor: 'cat >&2; echo b > b.txt' });
+    await published();
+    expect((await log()).split(why)).toHaveLength(2);
+    expect((await log()).includes(`- \`${path}\` is missing on this PC.`)).toBe(path !== 'a.txt');
+    expect(existsSync(join(outside, 'deep'))).toBe(false);
+  });
+});
+
+test.each(['sha1', 'sha256'])('a copy of a lent file is recognized in a repository with %s ids', async (format) => {
+  const clone = join(pc.folder, format);
+  person(pc.folder, 'init', '--quiet', `--object-format=${format}`, clone);
+  mkdirSync(join(clone, '.git', 'info'), { recursive: true });
+  const { files } = await lend(clone, { '.env': from() });
+  expect(files).toEqual([{ path: '.env', blob: person(clone, 'hash-object', from()) }]);
+});

@@ -1,0 +1,43 @@
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach } from 'vitest';
+import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner.ts';
+import { defaultSetup, type SetupSettings } from '../../../src/project/setup/choose.ts';
+import type { Job } from '../../../src/protocol/agent.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import { type Attempt, usePc, type Worker } from '../../agents/pc.ts';
+import { jobFor } from '../../agents/support.ts';
+
+interface Start {
+  readonly executor?: Worker;
+  readonly body?: Partial<TaskBody>;
+  readonly setup?: Partial<SetupSettings>;
+  readonly job?: Partial<Job>;
+  readonly options?: Partial<AgentRunnerOptions>;
+}
+
+/** A PC that prepares clones. Nothing tests the results. */
+export function useSetup() {
+  const pc = usePc();
+  const path = process.env.PATH;
+  afterEach(() => {
+    process.env.PATH = path;
+  });
+  return {
+    pc,
+    start: ({ executor = 'echo b > b.txt', body, setup, job, options }: Start): Attempt =>
+      pc.start(
+        executor,
+        { ...jobFor(pc.task(body)), ...job },
+        { verify: { commands: { [pc.origin]: false }, maxFixes: 1 }, setup: { ...defaultSetup, ...setup }, ...options },
+      ),
+    /** Puts a program before all others. */
+    has: (name: string, script: string): void => {
+      const folder = join(pc.folder, 'bin');
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`);
+      chmodSync(join(folder, name), 0o755);
+      process.env.PATH = `${folder}:${path}`;
+    },
+  };
+}

@@ -1,0 +1,291 @@
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createReadStream, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { homedir, userInfo } from 'node:os';
+import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { innerShell, innerUserShell } from '../../src/sandbox/inner-shell.ts';
+import { type Supervised, supervise } from '../../src/sandbox/processes/supervised.ts';
+import type { Needs, Places, Sandbox } from '../../src/sandbox/sandbox.ts';
+import { alive, useFolder } from '../agents/support.ts';
+import { waitFor } from '../support/wait.ts';
+import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
+
+const reason = await whyNoSandbox();
+if (reason !== null) console.log(`the sandbox is not tested: ${reason}`);
+
+const nothing: Needs = { readable: [], writable: [], hosts: [] };
+const names = { program: 'An agent', key: 'AGENT_KEY' };
+
+describe.skipIf(reason !== null)('a command in a sandbox', () => {
+  const folder = useFolder();
+  let sandbox: Sandbox;
+  let places: ReturnType<typeof placesIn>;
+  let denied: string[];
+  let mark: string;
+
+  beforeEach(async () => {
+    denied = [];
+    mark = `sandbox.${crypto.randomUUID()}`;
+    places = placesIn(join(folder.path, 'peer'));
+    sandbox = (await sandboxesFor(join(folder.path, 'peer'))).open((detail) => denied.push(detail));
+  });
+  afterEach(() => sandbox.close());
+
+  async function start(
+    script: string,
+    lines: string[],
+    needs: Partial<Needs> = {},
+    at: Places = places,
+  ): Promise<Supervised> {
+    const command = {
+      file: '/bin/sh',
+      args: ['-c', script],
+      cwd: places.clone,
+      env: { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HOME: homedir() },
+      mark,
+      stdin: '/dev/null',
+    };
+    return supervise(await sandbox.confine(command, { ...nothing, ...needs }, at), (line) => lines.push(line));
+  }
+
+  /** The lines that the script prints, and `exit N` if it fails. */
+  async function say(script: string, needs: Partial<Needs> = {}, at: Places = places): Promise<readonly string[]> {
+    const lines: string[] = [];
+    const exit = await (await start(script, lines, needs, at)).done;
+    const code = exit.type === 'exited' ? exit.code : exit.reason;
+    return code === 0 ? lines : [...lines, `exit ${code}`];
+  }
+
+  it('can write to its clone and to a private home and /tmp, but not to the system', async () => {
+    expect(await say('echo a > a.txt && touch ~/b /tmp/c && ls ~ && touch /usr/d')).toEqual([
+      'b',
+      expect.stringContaining('Read-only file system'),
+      'exit 1',
+    ]);
+    expect(readFileSync(join(places.clone, 'a.txt'), 'utf8')).toBe('a\n');
+    expect([join(homedir(), 'b'), '/tmp/c'].map((path) => existsSync(path))).toEqual([false, false]);
+    expect(await say('ls ~ /tmp')).toEqual(expect.arrayContaining(['b']));
+  });
+
+  it('uses a login, and renews it in place, that the shell it starts cannot see', async () => {
+    const home = join(folder.path, 'login');
+    const projects = join(places.clone, 'projects');
+    for (const name of [join(home, 'history'), projects]) mkdirSync(name, { recursive: true });
+    for (const name of ['.credentials.json', 'settings.json', 'history/b'])
+      writeFileSync(join(home, name), 'a login\n');
+    const login = { names, file: '.credentials.json', folder: home, variables: ['TOKEN'], replaced: { projects } };
+    const own = `cd ${home}; cat .credentials.json; ls history; cat settings.json; touch projects/a; echo new > b; mv b .credentials.json`;
+    const all = `cat /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | grep -c ^TOKEN=`;
+    const started = `cat ${home}/.credentials.json; echo "[$TOKEN]"; ${all}; touch made; exit 3`;
+    writeFileSync(join(places.clone, 'own.sh'), `(${own})\n${innerShell} '${started}'\necho $? $TOKEN\n`);
+    expect(await say('TOKEN=secret sh own.sh 2>&1', { login })).toEqual([
+      'a login',
+      expect.stringMatching(/settings.json: Permission denied/),
+      expect.stringMatching(/No such file/),
+      ...['[]', '0', '3 secret'],
+    ]);
+    expect(readFileSync(join(home, '.credentials.json'), 'utf8')).toBe('new\n');
+    expect(['projects/a', 'made'].map((name) => existsSync(join(places.clone, name)))).toEqual([true, true]);
+  });
+
+  it('hides a login also from the user’s shell, for programs that start no other', async () => {
+    const home = join(folder.path, 'login');
+    mkdirSync(home);
+    writeFileSync(join(home, 'auth.json'), 'a login\n');
+    const login = { names, file: 'auth.json', folder: home, variables: [], replaced: {}, usesUserShell: true };
+    const script = `cat ${home}/auth.json; $(getent passwd "$(id -u)" | cut -d: -f7) -lc 'cat "$0"; ${innerUserShell} -c "id -un"' ${home}/auth.json 2>&1`;
+    expect(await say(script, { login })).toEqual([
+      'a login',
+      expect.stringMatching(/No such file/),
+      userInfo().username,
+    ]);
+  });
+
+  it('can run the user’s programs, such as node and git', async () => {
+    expect(await say('node -p 1+1 && git init -q . && git status --short && id -un')).toHaveLength(2);
+  });
+
+  it('sees only its own processes, and has no capabilities and no network interface but the loopback', async () => {
+    const script = `ls /proc | grep -c '^[0-9]' ; grep CapEff /proc/self/status; tail -n +3 /proc/net/dev | cut -d: -f1`;
+    const [processes, capabilities, ...interfaces] = await say(script);
+    expect(Number(processes)).toBeLessThan(10);
+    expect(capabilities).toMatch(/0000000000000000$/);
+    expect(interfaces.map((name) => name.trim())).toEqual(['lo']);
+  });
+
+  it('cannot read files that are only for root, even if the peer runs as root', async () => {
+    const hidden = ['/etc/shadow', '/etc/gshadow'].filter((path) => existsSync(path));
+    expect(await say(`cat ${hidden.join(' ')} || true; cat /etc/passwd > /dev/null`)).toHaveLength(hidden.length);
+  });
+
+  it('can use the paths that it was given, and is not started if one of them is missing', async () => {
+    const [readable, writable] = [join(folder.path, 'to read'), join(folder.path, 'to write')];
+    for (const path of [readable, writable]) mkdirSync(path);
+    writeFileSync(join(readable, 'a'), 'from outside\n');
+    const script = `cat '${readable}/a'; echo x > '${writable}/b'; echo y > '${readable}/c'`;
+    expect(await say(script, { readable: [readable], writable: [writable] })).toEqual([
+      'from outside',
+      expect.stringContaining('Read-only file system'),
+      expect.stringMatching(/^exit /),
+    ]);
+    expect(existsSync(join(writable, 'b'))).toBe(true);
+    const missing = join(folder.path, 'nowhere');
+    await expect(say('true', { readable: [missing] })).rejects.toMatchObject({
+      code: 'no-sandbox',
+      message: expect.stringContaining(`the sandbox needs ${missing}`),
+    });
+  });
+
+  it('finds a path that was given as a symbolic link under both names', async () => {
+    mkdirSync(join(folder.path, 'real'));
+    writeFileSync(join(folder.path, 'real', 'a'), 'here\n');
+    symlinkSync(join(folder.path, 'real'), join(folder.path, 'link'));
+    const [real, link] = ['real', 'link'].map((name) => join(folder.path, name, 'a'));
+    expect(await say(`cat ${link} ${real}`, { readable: [join(folder.path, 'link')] })).toEqual(['here', 'here']);
+  });
+
+  it('sees only its own part of the state folder, even if a folder around it is shared', async () => {
+    writeFileSync(join(folder.path, 'peer', 'identity.key'), 'secret');
+    placesIn(join(folder.path, 'peer'), 'two');
+    const script = `find ${join(folder.path, 'peer')} -not -type d; ls ${join(folder.path, 'peer', 'work')}`;
+    expect(await say(script)).toEqual(['one']);
+    expect(await say(script, { readable: [folder.path] })).toEqual(['one']);
+  });
+
+  it('cannot replace its home by a link that the next command would write through', async () => {
+    const attack = `rm -rf ${places.own} 2>/dev/null; rmdir ~ 2>/dev/null; ln -s ${folder.path} ${places.own}; ls -A ~`;
+    await say(attack);
+    expect(await say('touch ~/mine')).toEqual([]);
+    expect(existsSync(join(folder.path, 'mine'))).toBe(false);
+  });
+
+  it('cannot get another folder mounted by leaving a link to it', async () => {
+    const session = join(places.folder, 'session');
+    mkdirSync(session);
+    writeFileSync(join(folder.path, 'canary.txt'), 'secret');
+    expect(await say(`rmdir ${session}; ln -s ${folder.path} ${session}`)).toEqual([]);
+    const script = `cat ${session}/canary.txt ${folder.path}/canary.txt 2>/dev/null; echo nothing`;
+    expect(await say(script, { readable: [session], writable: [session] })).toEqual(['nothing']);
+  });
+
+  it('reports its exit code, the signal that killed it, or that its program is missing', async () => {
+    expect(await say('exit 7')).toEqual(['exit 7']);
+    expect(await say('kill -KILL $$')).toEqual(['exit 137']);
+    const none = await sandbox.confine(
+      { file: '/nowhere', args: [], cwd: places.clone, env: {}, mark, stdin: '/dev/null' },
+      nothing,
+      places,
+    );
+    const lines: string[] = [];
+    expect(await (await supervise(none, (line) => lines.push(line))).done).toMatchObject({ code: 127 });
+    expect(lines).toEqual([expect.stringContaining('ENOENT')]);
+  });
+
+  it('is found by its mark from outside and can be killed, even if it clears its environment and changes its session', async () => {
+    const lines: string[] = [];
+    const hide = 'env -i setsid sh -c "(sleep 600 &) ; sleep 600" & ';
+    const run = await start(`${hide} echo up; sleep 600`, lines);
+    await waitFor('it is up', () => lines.includes('up'));
+    expect(alive(mark)).toBeGreaterThan(2);
+    await run.kill();
+    expect(alive(mark)).toBe(0);
+  });
+
+  it('leaves no process running after it ends', async () => {
+    // Closed once no process has it open for writing.
+    const pipe = join(places.clone, 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    const closed = text(createReadStream(pipe));
+    expect(await say(`exec 9> pipe; env -i setsid sleep 600 & echo done`)).toEqual(['done']);
+    expect(await closed).toBe('');
+  });
+
+  describe('network access', () => {
+    let server: Server;
+    let port: number;
+    let reached: number;
+
+    beforeEach(async () => {
+      reached = 0;
+      server = createServer((_, answer) => {
+        reached += 1;
+        answer.end('reached');
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      ({ port } = server.address() as AddressInfo);
+    });
+    afterEach(() => {
+      server.close();
+      server.closeAllConnections();
+    });
+
+    const fetching = (url: string): string =>
+      `node -e 'fetch("${url}").then((a) => a.text()).then(console.log, (e) => console.log(e.cause.code ?? e.cause.message))'`;
+
+    it('an allowed service of this PC is reachable at its usual address', async () => {
+      const url = `http://127.0.0.1:${port}/`;
+      expect(await say(fetching(url))).toEqual(['ECONNREFUSED']);
+      expect(reached).toBe(0);
+      expect(await say(fetching(url), { hosts: [`127.0.0.1:${port}`] })).toEqual(['reached']);
+    });
+
+    it('a service that is allowed under two names is reachable under both', async () => {
+      const hosts = [`localhost:${port}`, `127.0.0.1:${port}`];
+      const script = `${fetching(`http://127.0.0.1:${port}/`)}; ${fetching(`http://localhost:${port}/`)}`;
+      expect(await say(script, { hosts })).toEqual(['reached', 'reached']);
+    });
+
+    it('a port that cannot be opened in the sandbox is reported, and the command still runs', async () => {
+      expect(
+        await say(fetching(`http://127.0.0.1:${port}/`), { hosts: ['localhost:80', `127.0.0.1:${port}`] }),
+      ).toEqual([expect.stringMatching(/^localhost:80 .*EACCES/), 'reached']);
+    });
+
+    it('a denied host is reported once, with the setting that allows it', async () => {
+      const twice = `${fetching('https://example.org/')}; ${fetching('https://example.org/')}`;
+      expect(await say(twice)).toHaveLength(2);
+      expect(denied).toEqual([
+        'example.org:443: it is not on the allow-list; to allow it, add "example.org" to allowHosts in config.json',
+      ]);
+    });
+
+    it('a host that a wildcard allows is refused if it resolves to this PC, until it is allowed by its full name', async () => {
+      const get = `node -e 'require("node:http").get(process.env.HTTP_PROXY, { path: "http://a.canary.test:${port}/" }, (a) => a.pipe(process.stdout))'`;
+      const within = async (allowHosts: readonly string[]): Promise<readonly string[]> => {
+        await sandbox.close();
+        const lookup = async () => [{ address: '127.0.0.1', family: 4 }];
+        const sandboxes = await sandboxesFor(join(folder.path, 'peer'), { allowHosts, lookup });
+        sandbox = sandboxes.open((detail) => denied.push(detail));
+        return say(get);
+      };
+      expect(await within([`*.canary.test:${port}`])).toEqual([expect.stringContaining('of this PC or its network')]);
+      expect(denied).toEqual([expect.stringContaining(`add "a.canary.test:${port}" to allowHosts`)]);
+      expect(reached).toBe(0);
+      expect(await within([`a.canary.test:${port}`])).toEqual(['reached']);
+    });
+
+    it('a server inside the sandbox is reached without the proxy', async () => {
+      const script = `node -e '
+        const server = require("node:http").createServer((_, answer) => answer.end("own")).listen(0, "127.0.0.1", async () => {
+          console.log(await (await fetch("http://127.0.0.1:" + server.address().port)).text());
+          process.exit();
+        });'`;
+      expect(await say(script)).toEqual(['own']);
+      expect(denied).toEqual([]);
+    });
+
+    it('the proxy also works if the state folder has a long path', async () => {
+      const long = join(folder.path, 'x'.repeat(120));
+      const own = (await sandboxesFor(long)).open((detail) => denied.push(detail));
+      places = placesIn(long);
+      await sandbox.close();
+      sandbox = own;
+      await say(fetching('http://example.org/'));
+      expect(denied).toHaveLength(1);
+    });
+  });
+});

@@ -1,0 +1,48 @@
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
+import { whyNot } from '../../src/sandbox/why-not.ts';
+import { useFolder } from '../agents/support.ts';
+
+const folder = useFolder();
+const open = (program: string, mode: 'auto' | 'off' = 'auto') =>
+  openSandboxes({ mode, peerHome: folder.path, allowHosts: [], program });
+
+it('without bubblewrap, the reason says how to install it', async () => {
+  expect(await open(join(folder.path, 'bwrap'))).toEqual({
+    type: 'none',
+    reason: expect.stringMatching(/^bubblewrap is not installed: `sudo apt install bubblewrap`/),
+  });
+});
+
+it('bubblewrap is used only if it works in a trial run and the sandbox is not turned off', async () => {
+  const program = join(folder.path, 'bwrap');
+  writeFileSync(program, '#!/bin/sh\necho "bwrap: Can\'t do that" >&2\nexit 1\n');
+  chmodSync(program, 0o755);
+  expect(await open(program)).toMatchObject({ type: 'none', reason: expect.stringContaining("Can't do that") });
+  writeFileSync(program, '#!/bin/sh\nexit 0\n');
+  expect(await open(program)).toMatchObject({ type: 'sandbox', sandboxes: { name: 'bubblewrap' } });
+  expect(await open(program, 'off')).toEqual({ type: 'none', reason: expect.stringContaining('--sandbox auto') });
+});
+
+it.each([
+  [
+    'bwrap: setting up uid map: Permission denied',
+    'kernel.apparmor_restrict_unprivileged_userns',
+    '1',
+    /=0`, or give bwrap/,
+  ],
+  ['bwrap: No permissions to create new namespace', 'kernel.unprivileged_userns_clone', '0', /userns_clone=1`$/],
+  ['bwrap: Creating new namespace failed', 'user.max_user_namespaces', '0', /max_user_namespaces=10000`$/],
+  ['bwrap: something else', '', '', /does not work here: something else: try/],
+])('after "%s", the reason names the fix', async (said, name, value, expected) => {
+  expect(await whyNot(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), false)).toMatch(expected);
+});
+
+it('in a container, the reason names the options to start it with', async () => {
+  const said = "bwrap: Can't mount proc on /newroot/proc: Operation not permitted";
+  expect(await whyNot(said, async () => null, true)).toMatch(
+    /start this container with `--security-opt .* systempaths=unconfined`$/,
+  );
+});

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
+import type { ProcessInfo } from '../../../src/sandbox/processes/processes.ts';
+
+const [shell, agent, server] = [10, 20, 21];
+const living = (pid: number, fields: Partial<ProcessInfo> = {}): ProcessInfo => ({
+  ...{ pid, ppid: 1, group: pid, session: shell, started: `at ${pid}`, marked: false },
+  ...fields,
+});
+
+/** What each scan finds, if these processes are there. */
+function scans(...tables: readonly (readonly ProcessInfo[])[]): readonly (readonly number[])[] {
+  const left = [...tables];
+  const tree = new ProcessTree('mark', () => left.shift() ?? []);
+  return tables.map(() => tree.scan());
+}
+
+const agentRuns = [living(shell), living(agent, { marked: true })];
+const serverOf = (leader: number): ProcessInfo => living(server, { group: leader });
+
+test('what a member has left in its process group is found after its end', () => {
+  const found = scans(agentRuns, [living(shell), serverOf(agent)], [living(shell), serverOf(agent)]);
+  expect(found).toEqual([[agent], [server], [server]]);
+});
+
+test('a stranger is left alone, although the leader of its process group had the pid of a member that has ended', () => {
+  const [nothing, another] = [[living(shell)], [living(shell), serverOf(agent)]];
+  expect(scans(agentRuns, nothing, nothing, another)).toEqual([[agent], [], [], []]);
+});
+
+test('so is one whose leader got the pid of a member at once, and has ended too', () => {
+  const reused = living(agent, { started: 'later' });
+  const found = scans(agentRuns, [living(shell), reused, serverOf(agent)], [living(shell), serverOf(agent)]);
+  expect(found).toEqual([[agent], [], []]);
+});

@@ -1,0 +1,252 @@
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { pbkdf2, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
+import { listProcesses } from '../../../src/sandbox/processes/processes.ts';
+import {
+  dismissSupervisor,
+  type Exit,
+  prepareSupervisor,
+  type Supervised,
+  supervise,
+} from '../../../src/sandbox/processes/supervised.ts';
+import { alive, useFolder } from '../../agents/support.ts';
+import { waitFor } from '../../support/wait.ts';
+
+const folder = useFolder();
+let mark = '';
+let lines: string[] = [];
+let ended: Exit | null = null;
+
+beforeEach(() => {
+  mark = `supervised.${randomUUID()}`;
+  lines = [];
+  ended = null;
+});
+// Leaves no process behind, even if a test fails.
+afterEach(() => new ProcessTree(mark).kill());
+
+const command = (script: string, more: { readonly stdin?: string } = {}) => ({
+  file: '/bin/sh',
+  args: ['-c', script],
+  cwd: folder.path,
+  env: { PATH: process.env.PATH ?? '' },
+  mark,
+  stdin: '/dev/null',
+  ...more,
+});
+
+async function run(script: string, more?: { readonly stdin?: string }): Promise<Supervised> {
+  const supervised = await supervise(command(script, more), (line, stream) => lines.push(`${stream}: ${line}`));
+  void supervised.done.then((exit) => {
+    ended = exit;
+  });
+  return supervised;
+}
+
+/** @throws if the command has ended, for example because it did not start: then there is nothing to wait for. */
+function running(): number {
+  if (ended !== null) throw new Error(`the command has ended: ${JSON.stringify(ended)}`);
+  return alive(mark);
+}
+
+/** Starts a child, one in its own session and an orphan. Then the script continues. */
+const spread = `
+  sleep 300 &
+  setsid sleep 300 &
+  (setsid sh -c 'sleep 300 & sleep 300' >/dev/null 2>&1 &)
+`;
+const spreadOut = (): Promise<unknown> =>
+  waitFor(
+    'the tree to be up',
+    () => running() >= 5,
+    () => alive(mark),
+  );
+
+describe('a command', () => {
+  test('gets the given input, environment and folder, and its output arrives line by line', async () => {
+    const stdin = join(folder.path, 'in');
+    writeFileSync(stdin, 'the prompt\n');
+    const { done } = await run('cat; cat /dev/stdin; pwd; env | sort; printf "no end"; exit 3', { stdin });
+    expect(await done).toMatchObject({ type: 'exited', code: 3, signal: null });
+    const project = `COMPOSE_PROJECT_NAME=issue-mesh-${mark.replace('.', '-')}`;
+    const env = [project, `ISSUE_MESH_RUN=${mark}`, `PATH=${process.env.PATH}`, `PWD=${folder.path}`];
+    expect(lines).toEqual(['the prompt', 'the prompt', folder.path, ...env, 'no end'].map((line) => `stdout: ${line}`));
+  });
+
+  test('may write to /dev/stdout and /dev/stderr', async () => {
+    const { done } = await run('echo one > /dev/stdout; echo two > /dev/stderr');
+    await done;
+    expect(lines.sort()).toEqual(['stderr: two', 'stdout: one']);
+  });
+
+  test('can print 200,000 lines, and none is lost', async () => {
+    const { done } = await run('seq 1 200000');
+    await done;
+    expect(lines.length).toBe(200_000);
+    expect(lines.at(-1)).toBe('stdout: 200000');
+  });
+
+  test('gets the supervisor that was started ahead, unless that has ended', async () => {
+    prepareSupervisor();
+    await (await run('echo $PPID')).done;
+    prepareSupervisor();
+    await dismissSupervisor();
+    prepareSupervisor();
+    const gone = await waitFor('a supervisor', () => supervisorsOf(process.pid)[0]);
+    process.kill(gone, 'SIGKILL');
+    await waitFor('its end', () => isGone(gone));
+    const { done } = await run('echo $PPID');
+    expect(await done).toMatchObject({ type: 'exited', code: 0 });
+    expect(new Set([...lines, `stdout: ${gone}`]).size).toBe(3);
+    await waitFor('all supervisors to end', () => supervisorsOf(process.pid).length === 0);
+  });
+
+  test('ends also if its supervisor was killed while the peer was too busy to notice', async () => {
+    const folders = (): number => readdirSync(tmpdir()).filter((name) => name.startsWith('output-')).length;
+    const before = folders();
+    const running = run('true');
+    while (folders() === before) await turn();
+    // Files are only removed once this is done.
+    for (let thread = 0; thread < 4; thread += 1) pbkdf2('a', 'b', 300_000, 64, 'sha512', () => {});
+    process.kill(await waitFor('a supervisor', () => supervisorsOf(process.pid)[0]), 'SIGKILL');
+    expect(await (await running).done).toMatchObject({
+      type: 'not-started',
+      reason: expect.stringContaining('SIGKILL'),
+    });
+  });
+
+  test('starts also after the system has removed the folder for temporary files', async () => {
+    vi.stubEnv('TMPDIR', join(folder.path, 'removed'));
+    try {
+      expect(await (await run('echo hello')).done).toMatchObject({ type: 'exited', code: 0 });
+    } finally {
+      vi.unstubAllEnvs();
+    }
+  });
+
+  test('that cannot be started is reported with the reason', async () => {
+    const { done } = await supervise({ ...command(''), file: 'does-not-exist' }, () => {});
+    expect(await done).toMatchObject({ type: 'not-started', reason: expect.stringContaining('ENOENT') });
+  });
+
+  test('whose program was removed from this PC does not count as a failed attempt', async () => {
+    const why = { code: 'no-executor', fixes: ['install bwrap again, then restart the peer'] };
+    const run = supervise({ ...command(''), file: '/does/not/exist/bwrap' }, () => {});
+    await expect(run).rejects.toMatchObject({ name: 'PcTrouble', why });
+  });
+
+  test('has a supervisor that does not inherit the peer’s environment', async () => {
+    process.env.GITHUB_TOKEN = 'secret-for-the-test';
+    try {
+      const { done } = await run('tr "\\0" "\\n" < /proc/$PPID/environ; cat /proc/$PPID/cmdline');
+      expect(await done).toMatchObject({ type: 'exited', code: 0 });
+      expect(lines.join('\n')).toContain('supervisor');
+      expect(lines.join('\n')).not.toContain('secret-for-the-test');
+    } finally {
+      delete process.env.GITHUB_TOKEN;
+    }
+  });
+});
+
+describe('no process is left', () => {
+  test('after the command has ended', async () => {
+    const { done } = await run(`${spread} until [ -e go ]; do sleep 0.1; done; exit 0`);
+    await spreadOut();
+    writeFileSync(join(folder.path, 'go'), '');
+    expect(await done).toMatchObject({ type: 'exited', code: 0, signal: null });
+    expect(alive(mark)).toBe(0);
+  });
+
+  test('after the command was killed', async () => {
+    const supervised = await run(`${spread} trap '' TERM INT HUP; wait`);
+    await spreadOut();
+    await supervised.kill();
+    expect(alive(mark)).toBe(0);
+    expect(await supervised.done).toMatchObject({ type: 'exited', signal: 'SIGKILL' });
+  });
+
+  test('after killing a command that keeps starting processes', async () => {
+    const supervised = await run(
+      'f() { while :; do (setsid sh -c "sleep 0.05; sleep 300" &); sleep 0.01; done; }; f & f & wait',
+    );
+    await waitFor(
+      'some processes',
+      () => running() > 20,
+      () => alive(mark),
+    );
+    await supervised.kill();
+    expect(alive(mark)).toBe(0);
+  });
+
+  test.each([
+    ['its parent', (sleep: string) => `setsid env -i ${sleep} 300 & echo pid $!; wait`],
+    ['its process group', (sleep: string) => `(env -i ${sleep} 300 & echo pid $!); sleep 300`],
+  ])('that has cleared its environment, but still has %s', async (_, script) => {
+    const supervised = await run(script(execFileSync('which', ['sleep'], { encoding: 'utf8' }).trim()));
+    const line = await waitFor('the child', () => running() > 0 && lines.find((one) => one.includes('pid')));
+    const pid = Number(line.split(' ').at(-1));
+    try {
+      await waitFor('its environment to be gone', () => readFileSync(`/proc/${pid}/environ`, 'utf8') === '');
+      await supervised.kill();
+      expect(isGone(pid)).toBe(true);
+    } finally {
+      if (!isGone(pid)) process.kill(pid, 'SIGKILL');
+    }
+  });
+
+  test('after the supervisor itself was killed', async () => {
+    const supervised = await run(`${spread} echo supervisor $PPID; wait`);
+    await spreadOut();
+    const line = await waitFor('its pid', () => lines.find((one) => one.includes('supervisor')));
+    process.kill(Number(line.split(' ').at(-1)), 'SIGKILL');
+    expect(await supervised.done).toMatchObject({ type: 'not-started', reason: expect.stringContaining('SIGKILL') });
+    expect(alive(mark)).toBe(0);
+  });
+});
+
+describe('after kill -9 of the peer', () => {
+  let parent: ChildProcess | null = null;
+  const parentPath = fileURLToPath(new URL('./supervised-parent.ts', import.meta.url));
+
+  afterEach(() => void parent?.kill('SIGKILL'));
+
+  test('its agents end with all their processes', async () => {
+    parent = spawn(process.execPath, [parentPath, folder.path, mark, `${spread} echo $PPID; wait`], { stdio: 'pipe' });
+    let output = '';
+    parent.stdout?.on('data', (chunk) => {
+      output += chunk;
+    });
+    await spreadOut();
+    const supervisor = await waitFor('the supervisor', () => /^\d+$/m.exec(output)?.[0]);
+    parent.kill('SIGKILL');
+    await once(parent, 'exit');
+    await waitFor(
+      'the tree to end',
+      () => alive(mark) === 0,
+      () => alive(mark),
+    );
+    await waitFor('the supervisor to end', () => isGone(Number(supervisor)));
+  });
+});
+
+/** The supervisors that this process has started. */
+const supervisorsOf = (pid: number): readonly number[] =>
+  listProcesses('none').flatMap((one) => {
+    const line = one.ppid === pid ? readFileSync(`/proc/${one.pid}/cmdline`, 'utf8') : '';
+    return line.includes('supervisor') ? [one.pid] : [];
+  });
+
+function isGone(pid: number): boolean {
+  try {
+    return /\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return true;
+  }
+}

@@ -1,0 +1,88 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { SupervisedCommand } from '../../src/sandbox/processes/supervised.ts';
+import type { Needs, Sandboxes } from '../../src/sandbox/sandbox.ts';
+import { hiddenAtHome, hiddenBeside, sharing } from '../../src/sandbox/sharing.ts';
+
+let folder = '';
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'sharing-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+it('agents get the variables, paths and limits that the user sets, and the certificates of this PC', async () => {
+  const seen: { command: SupervisedCommand; needs: Needs }[] = [];
+  const sandboxes: Sandboxes = {
+    name: 'test',
+    open: () => ({
+      name: 'test',
+      confine: async (command, needs) => {
+        seen.push({ command, needs });
+        return command;
+      },
+      close: async () => {},
+    }),
+  };
+  const [tools, certificate] = [join(folder, 'tools'), join(folder, 'ca.pem')];
+  mkdirSync(tools);
+  writeFileSync(certificate, '');
+  const limits = { tasks: 100, memoryBytes: null };
+  const shared = { passEnv: ['OPENAI_API_KEY', 'UNSET', 'HOME'], allowPaths: [tools, '/not/there'], limits };
+  const env = { OPENAI_API_KEY: 'k', GITHUB_TOKEN: 't', SSL_CERT_FILE: certificate, HOME: '/root' };
+  const sandbox = (await sharing(sandboxes, shared, env)).open(() => {});
+  const command = {
+    file: 'agent',
+    args: [],
+    cwd: folder,
+    env: { HOME: '/own' },
+    mark: 'm',
+    stdin: '/dev/null',
+  };
+  await sandbox.confine(
+    command,
+    { readable: ['/a'], writable: [], hosts: [] },
+    { writable: [], readable: [], own: folder },
+  );
+  expect(seen).toMatchObject([
+    {
+      command: { env: { OPENAI_API_KEY: 'k', HOME: '/own' }, limits },
+      needs: { readable: ['/a', tools, certificate] },
+    },
+  ]);
+  expect(seen[0]?.command.env).not.toHaveProperty('GITHUB_TOKEN');
+});
+
+it('files beside the agent’s program that the sandbox hides are reported, until their folder is shared', async () => {
+  const [main, helper] = [join(folder, 'main.py'), join(folder, 'helper.py')];
+  writeFileSync(main, '');
+  expect(await hiddenBeside([main], [])).toBeNull();
+  writeFileSync(helper, '');
+  const hidden = await hiddenBeside([main], ['--ro-bind', main, main]);
+  expect(hidden).toContain(`(helper.py): if the agent needs it, add "${folder}" to allowPaths in config.json`);
+  expect(await hiddenBeside([main], ['--ro-bind', folder, folder])).toBeNull();
+});
+
+it('a file at home that the agent could not open is named, unless the agent sees it or a part of it', async () => {
+  vi.stubEnv('HOME', folder);
+  for (const name of ['.agent', '.config/agent', '.ssh']) mkdirSync(join(folder, name), { recursive: true });
+  for (const name of ['.agentrc', '.config/agent/rc', '.ssh/config', '.npmrc']) writeFileSync(join(folder, name), '');
+  const [rc, work] = [join(folder, '.agentrc'), join(folder, '.mesh/work/1')];
+  const advice = (path: string): string =>
+    `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
+  const output = [`${work}/run.sh: 2: cannot open ${rc}: No such file`];
+  const binds = ['--bind', work, work];
+  expect(await hiddenAtHome(output, binds)).toBe(advice(rc));
+  expect(await hiddenAtHome(output, [...binds, '--ro-bind', rc, rc])).toBeNull();
+  // As little as possible, and never the keys of the person.
+  const own = join(folder, '.config/agent/rc');
+  expect(await hiddenAtHome([`no "${own}".`], binds)).toBe(advice(own));
+  expect(
+    await hiddenAtHome(
+      [`cannot read ${folder}/.npmrc, ${folder}/.ssh/config, ${folder}/.ssh or ${folder}/.config`],
+      binds,
+    ),
+  ).toBeNull();
+  vi.unstubAllEnvs();
+});

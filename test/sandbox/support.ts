@@ -1,0 +1,27 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
+import type { Places } from '../../src/sandbox/sandbox.ts';
+
+/** Why the sandbox does not work on this machine, or null if it does. */
+export async function whyNoSandbox(): Promise<string | null> {
+  const opened = await openSandboxes({ mode: 'auto', peerHome: '/nowhere', allowHosts: [] });
+  return opened.type === 'none' ? opened.reason : null;
+}
+
+export async function sandboxesFor(peerHome: string, options: Partial<SandboxOptions> = {}) {
+  const opened = await openSandboxes({ mode: 'auto', peerHome, allowHosts: [], ...options });
+  if (opened.type === 'none') throw new Error(opened.reason);
+  return opened.sandboxes;
+}
+
+/** The folders of an attempt, as a workspace creates them. */
+export function placesIn(
+  peerHome: string,
+  attempt = 'one',
+): Places & { readonly clone: string; readonly folder: string } {
+  const root = join(peerHome, 'work', attempt);
+  const [clone, folder, mirror] = [join(root, 'clone'), join(root, 'agent'), join(peerHome, 'mirrors', 'm')];
+  for (const path of [clone, folder, mirror]) mkdirSync(path, { recursive: true });
+  return { clone, folder, writable: [clone, folder], readable: [mirror], own: join(root, 'sandbox') };
+}
