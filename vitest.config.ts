@@ -11,13 +11,17 @@ const pure = [
   ...['agents/executors/gate', 'agents/specialists', 'support/messages-api'],
 ].map((folder) => `test/${folder}/**/*.test.ts`);
 
-/**
- * Tests of an agent's work in a repository, from the clone to the pull request. `npm test` skips them, because they
- * start thousands of git processes.
- */
-const repositories = ['git', 'project', 'agents/attempt', 'agents/publish', 'agents/review'].map(
-  (folder) => `test/${folder}/**/*.test.ts`,
-);
+/** Tests that start thousands of git processes, or many peers. `npm test` leaves them to `npm run test:slow`. */
+const slow = [
+  ...['git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'agents/forge', 'cli/service'].map(
+    (folder) => `test/${folder}/**/*.test.ts`,
+  ),
+  'test/cli/{run,process,follow,logs}.test.ts',
+  'test/cli/start/{background,removed}.test.ts',
+  'test/agents/executors/anthropic/{history,contract}.test.ts',
+  'test/peer/network/processes.test.ts',
+  'test/scripts/demo.test.ts',
+];
 
 /** Tests that start whole meshes (`npm run test:e2e`), containers, or other people's programs. */
 const others = [
@@ -46,6 +50,7 @@ export default defineConfig({
   plugins: [builtPrograms],
   test: {
     globalSetup: 'test/support/build.ts',
+    setupFiles: 'test/support/seed.ts',
     env: compileCache,
     // Many tests mostly wait for a process or a deadline.
     maxWorkers: 3,
@@ -53,13 +58,13 @@ export default defineConfig({
     ...testLimits,
     projects: [
       { extends: true, test: { name: 'pure', include: pure, pool: 'threads', isolate } },
-      { extends: true, test: { name: 'repositories', include: repositories, isolate } },
+      { extends: true, test: { name: 'slow', include: slow, isolate } },
       {
         extends: true,
         test: {
           name: 'processes',
           include: ['test/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ...others, ...pure, ...repositories],
+          exclude: [...configDefaults.exclude, ...others, ...pure, ...slow],
           isolate,
         },
       },

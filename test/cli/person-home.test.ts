@@ -7,7 +7,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cliOf, idOf, writeChoice } from '../../src/daemon/program/choice.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { cleanEnv, cliPath, type Env } from '../support/cli.ts';
+import { useReadableCheckout } from '../support/other-user.ts';
 
+const checkout = useReadableCheckout();
 let cwd = '';
 beforeAll(() => {
   cwd = mkdtempSync(join(tmpdir(), 'person-home-'));
@@ -18,7 +20,7 @@ afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 /** The state folder that `peer doctor` names. */
 async function stateFolder(env: Env, uid?: number): Promise<string> {
   const options = { cwd, env: cleanEnv(env), ...(uid !== undefined && { uid }) };
-  const doctor = promisify(execFile)(process.execPath, [cliPath, 'doctor', '--json'], options);
+  const doctor = promisify(execFile)(checkout.node, [checkout.cli, 'doctor', '--json'], options);
   // Something else may be wrong on this machine.
   const { stdout, stderr } = await doctor.catch((error: { stdout: string; stderr: string }) => error);
   if (stdout === '') throw new Error(stderr);

@@ -61,7 +61,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   }
 
   it('can write to its clone and to a private home and /tmp, but not to the system', async () => {
-    expect(await say('echo a > a.txt && touch ~/b /tmp/c && ls ~ && touch /usr/d')).toEqual([
+    expect(await say('echo a > a.txt && touch ~/b /tmp/c && cd && ls b && touch /usr/d')).toEqual([
       'b',
       expect.stringContaining('Read-only file system'),
       'exit 1',

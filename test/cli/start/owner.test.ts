@@ -3,9 +3,11 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { CliRun, cleanEnv, cliPath, runCli } from '../../support/cli.ts';
+import { CliRun, cleanEnv, runCli } from '../../support/cli.ts';
+import { useReadableCheckout } from '../../support/other-user.ts';
 import { makeBareRepository } from '../../support/repository.ts';
 
+const checkout = useReadableCheckout();
 const isRoot = process.getuid?.() === 0;
 /** Root may open everything, so root's tests run the command as somebody else. */
 const user = isRoot ? { uid: 65_534, gid: 65_534 } : {};
@@ -23,8 +25,9 @@ function closed(name: string) {
   chmodSync(path, 0o000);
 
   const peer = (...args: readonly string[]) =>
-    spawnSync(process.execPath, [cliPath, ...args], {
+    spawnSync(checkout.node, [checkout.cli, ...args], {
       env: cleanEnv({ PEER_HOME: home, HOME: home }),
+      cwd: home,
       encoding: 'utf8',
       ...user,
     });
@@ -67,14 +70,14 @@ it('files that a container has left as root do not keep a PC from working', asyn
 
   const bin = join(folder, 'peer');
   const asUser = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
-  writeFileSync(bin, `#!/bin/sh\nexec ${asUser} '${process.execPath}' '${cliPath}' "$@"\n`, { mode: 0o755 });
+  writeFileSync(bin, `#!/bin/sh\nexec ${asUser} '${checkout.node}' '${checkout.cli}' "$@"\n`, { mode: 0o755 });
   const env = { HOME: folder, PEER_HOME: home, PEER_MESH_KEY: '5'.repeat(64) };
   const local = ['--no-mdns', '--listen', '127.0.0.1:0', '--log-format', 'json', '--no-notify', '--sandbox', 'off'];
-  const peer = new CliRun(['start', '--command', 'echo 2 > a', ...local], env, { bin });
+  const peer = new CliRun(['start', '--command', 'echo 2 > a', ...local], env, { bin, cwd: folder });
   onTestFinished(() => void peer.end());
   await peer.ready();
-  const done = await runCli(['submit', '--prompt', 'write 2', '--repo', repo, '--follow'], env, { bin });
+  const done = await runCli(['submit', '--prompt', 'write 2', '--repo', repo, '--follow'], env, { bin, cwd: folder });
   expect(done, done.stdout + done.stderr).toMatchObject({ code: 0 });
-  expect((await runCli(['doctor'], env, { bin })).stdout).toMatch(/sudo rm -r\s+'\S+0a1b2c3d-1'/);
+  expect((await runCli(['doctor'], env, { bin, cwd: folder })).stdout).toMatch(/sudo rm -r\s+'\S+0a1b2c3d-1'/);
   await peer.end('SIGTERM');
 });

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LimitWatch } from '../../../src/sandbox/limits/limit-watch.ts';
 import { mostTasks, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
@@ -13,10 +12,13 @@ import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { MarkVariable } from '../../../src/sandbox/processes/processes.ts';
 import { supervise } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
+import { useReadableCheckout } from '../../support/other-user.ts';
 import { untilSeen } from '../../support/own-processes.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = useFolder();
+const parentPath = 'test/sandbox/processes/supervised-parent.ts';
+const checkout = useReadableCheckout(['src/base', 'src/sandbox', parentPath]);
 const isLinux = process.platform === 'linux';
 let mark = '';
 let lines: string[] = [];
@@ -129,8 +131,12 @@ test('the system stops an endless fork, and nothing is left of it', async ({ ski
   // Without the limit, the bomb must not go off.
   const bomb = `most=$(awk '/^Max processes/ {print $3}' /proc/self/limits); echo "$most"
     [ "$most" -lt 5000 ] || exit 1; bomb() { bomb | bomb & }; bomb; sleep 1`;
-  const parent = fileURLToPath(new URL('./supervised-parent.ts', import.meta.url));
-  const child = spawn(process.execPath, [parent, folder.path, mark, bomb, '50'], { ...user, stdio: 'pipe' });
+  const parent = join(checkout.root, parentPath);
+  const child = spawn(checkout.node, [parent, folder.path, mark, bomb, '50'], {
+    ...user,
+    cwd: folder.path,
+    stdio: 'pipe',
+  });
   child.stdout.on('data', (data) => lines.push(String(data)));
   await once(child, 'close');
   // The errors of the shell come through another pipe.
