@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../src/peer/control/shapes.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
-import { releasedProgram, whyNotReleased } from '../support/other-programs.ts';
+import { releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
 import { waitFor } from '../support/wait.ts';
 import { letGo, untilLetGo } from './held-agents.ts';
 import { Scene, slug } from './support.ts';
@@ -29,78 +29,84 @@ sed -i s/helo/hello/ greeting.txt; echo fixed`;
 const bothHalves = ['greeting.txt', 'half.txt', 'rest.txt'];
 
 describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released program', () => {
-  it('an updated PC has the same identity, tasks, saved work and watches, and goes on with them', async () => {
-    const args = ['--no-mdns', '--capacity', '4'];
-    // So that the mesh is in the state folder, as on a person's PC.
-    const start = { name: 'alpha', args, env: { PEER_MESH_KEY: undefined }, program: releasedProgram() };
-    await using scene = await Scene.start([start], agent);
-    for (const issue of Object.values(issues)) scene.github.addIssue(issue);
-    const peer = scene.peer('alpha');
-    await succeeds(peer, 'watch', '--repo', slug, '--budget-usd', '2');
-    await succeeds(peer, 'submit', '7', '20', '21', '--repo', slug);
-    await succeeds(peer, 'submit', '22', '--repo', slug, '--requires', 'design');
-    const ended = async () => (await tasksOf(peer)).filter(hasEnded);
-    await waitFor(
-      'three tasks have ended',
-      async () => (await ended()).length === 3,
-      () => tasksOf(peer),
-    );
-    const before = await whatLasts(peer);
-    const log = await succeeds(peer, 'logs', '7');
+  it.each(releases)(
+    '%s: an updated PC has the same identity, tasks, saved work and watches, and goes on',
+    async (release) => {
+      const args = ['--no-mdns', '--capacity', '4'];
+      // So that the mesh is in the state folder, as on a person's PC.
+      const start = { name: 'alpha', args, env: { PEER_MESH_KEY: undefined }, program: releasedProgram(release) };
+      await using scene = await Scene.start([start], agent);
+      for (const issue of Object.values(issues)) scene.github.addIssue(issue);
+      const peer = scene.peer('alpha');
+      await succeeds(peer, 'watch', '--repo', slug, '--budget-usd', '2');
+      await succeeds(peer, 'submit', '7', '20', '21', '--repo', slug);
+      await succeeds(peer, 'submit', '22', '--repo', slug, '--requires', 'design');
+      const ended = async () => (await tasksOf(peer)).filter(hasEnded);
+      await waitFor(
+        'three tasks have ended',
+        async () => (await ended()).length === 3,
+        () => tasksOf(peer),
+      );
+      const before = await whatLasts(peer);
+      const log = await succeeds(peer, 'logs', '7');
 
-    await peer.end('SIGTERM');
-    scene.github.label(issues.label.number, 'peer', 'acme');
-    writeFileSync(join(peer.home, 'config.json'), JSON.stringify({ specialties: ['design'] }));
-    await peer.update();
-    expect(await whatLasts(peer)).toMatchObject(before);
-    expect(await succeeds(peer, 'logs', '7')).toBe(log);
+      await peer.end('SIGTERM');
+      scene.github.label(issues.label.number, 'peer', 'acme');
+      writeFileSync(join(peer.home, 'config.json'), JSON.stringify({ specialties: ['design'] }));
+      await peer.update();
+      expect(await whatLasts(peer)).toMatchObject(before);
+      expect(await succeeds(peer, 'logs', '7')).toBe(log);
 
-    await succeeds(peer, 'answer', '20', 'The short one.');
-    await succeeds(peer, 'retry', '21');
-    const done = await waitFor(
-      'every issue has a result',
-      async () => {
-        const results = (await tasksOf(peer)).filter(({ state }) => state === 'done');
-        return results.length === 5 && results;
-      },
-      () => tasksOf(peer),
-    );
-    const retried = done.find(({ key }) => key.endsWith('#21'));
-    expect(scene.filesAt(retried?.result?.commit ?? '')).toEqual(bothHalves);
-    expect([7, 20, 21, 22, 23].map((issue) => scene.pullsFor(issue))).toEqual([1, 1, 1, 1, 1]);
-  });
+      await succeeds(peer, 'answer', '20', 'The short one.');
+      await succeeds(peer, 'retry', '21');
+      const done = await waitFor(
+        'every issue has a result',
+        async () => {
+          const results = (await tasksOf(peer)).filter(({ state }) => state === 'done');
+          return results.length === 5 && results;
+        },
+        () => tasksOf(peer),
+      );
+      const retried = done.find(({ key }) => key.endsWith('#21'));
+      expect(scene.filesAt(retried?.result?.commit ?? '')).toEqual(bothHalves);
+      expect([7, 20, 21, 22, 23].map((issue) => scene.pullsFor(issue))).toEqual([1, 1, 1, 1, 1]);
+    },
+  );
 
-  it('PCs with either version go on with what the other has begun, and know the same', async () => {
-    const program = releasedProgram();
-    const args = ['--checkpoint-every', '1s'];
-    const starts = [
-      { name: 'old', args, program },
-      { name: 'new', args },
-      // Takes no work: it keeps the majority when one of the others is killed.
-      { name: 'witness', args: ['--capacity', '0'], program },
-    ];
-    await using scene = await Scene.start(starts, agent);
-    for (const issue of Object.values(issues)) scene.github.addIssue(issue);
-    const { peers } = scene.mesh;
-    await succeeds(scene.peer('new'), 'submit', '20', '--repo', slug);
-    await succeeds(scene.peer('old'), 'submit', '22', '--repo', slug, '--requires', 'design');
-    await handsOver(scene, 'old', 'new', issues.fromOld.number);
-    await scene.mesh.makeWhole();
-    await handsOver(scene, 'new', 'old', issues.fromNew.number);
-    await scene.mesh.makeWhole();
+  it.each(releases)(
+    '%s: PCs with either version continue the work of a killed one, and know the same',
+    async (release) => {
+      const program = releasedProgram(release);
+      const args = ['--checkpoint-every', '1s'];
+      const starts = [
+        { name: 'old', args, program },
+        { name: 'new', args },
+        // Takes no work: it keeps the majority when one of the others is killed.
+        { name: 'witness', args: ['--capacity', '0'], program },
+      ];
+      await using scene = await Scene.start(starts, agent);
+      for (const issue of Object.values(issues)) scene.github.addIssue(issue);
+      const { peers } = scene.mesh;
+      await succeeds(scene.peer('new'), 'submit', '20', '--repo', slug);
+      await succeeds(scene.peer('old'), 'submit', '22', '--repo', slug, '--requires', 'design');
+      await handsOver(scene, 'old', 'new', issues.fromOld.number);
+      await scene.mesh.makeWhole();
+      await handsOver(scene, 'new', 'old', issues.fromNew.number);
+      await scene.mesh.makeWhole();
 
-    const known = async () => Promise.all(peers.map(async (peer) => (await tasksOf(peer)).map(endOf).toSorted()));
-    const all = [
-      'acme/widgets#20 failed: Hi or hello?',
-      'acme/widgets#22 open',
-      'acme/widgets#24 done',
-      'acme/widgets#25 done',
-    ];
-    await waitFor('all know the same', async () => (await known()).every((one) => `${one}` === `${all}`), known);
-  });
+      const known = async () => Promise.all(peers.map(async (peer) => (await tasksOf(peer)).map(endOf).toSorted()));
+      const all = [
+        'acme/widgets#20 failed: Hi or hello?',
+        'acme/widgets#22 open',
+        'acme/widgets#24 done',
+        'acme/widgets#25 done',
+      ];
+      await waitFor('all know the same', async () => (await known()).every((one) => `${one}` === `${all}`), known);
+    },
+  );
 
   it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
-    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram() }];
+    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('oldest') }];
     await using scene = await Scene.start(starts, untilLetGo('cat >> heard.txt; echo fixed'));
     const [updated, old] = [scene.peer('new'), scene.peer('old')];
     await old.end('SIGTERM');

@@ -8,7 +8,7 @@ import { createVerify } from '../../src/peer/home/identity.ts';
 import { restore } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
-import { releasedFolder, whyNotReleased } from '../support/other-programs.ts';
+import { type Release, releasedFolder, releases, whyNotReleased } from '../support/other-programs.ts';
 import {
   everyKind,
   peerA,
@@ -61,13 +61,13 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     await store.write(records);
     await store.close();
   };
-  const released = async (): Promise<ReturnType<typeof createLevelStore>> => {
-    const { href } = pathToFileURL(join(releasedFolder(), 'src/peer/store/level-store.ts'));
+  const released = async (release: Release): Promise<ReturnType<typeof createLevelStore>> => {
+    const { href } = pathToFileURL(join(releasedFolder(release), 'src/peer/store/level-store.ts'));
     const program: { readonly createLevelStore: typeof createLevelStore } = await import(href);
     return program.createLevelStore(join(home, 'store'));
   };
 
-  it('reads everything that it can understand', async () => {
+  it.each(releases)('%s: reads everything that it can understand', async (release) => {
     await fill([
       ...everyKind(taskOf('a')),
       { kind: 'peer', peer: peerA, name: 'desk', addresses: ['/ip4/10.0.0.1'] },
@@ -76,7 +76,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
       { kind: 'tombstone', tombstone: someTombstone('b') },
       { kind: 'watch', key: someWatch.key, entry: someWatch },
     ]);
-    const store = await released();
+    const store = await released(release);
     const { stored, unreadable, loss } = await store.open();
     await store.close();
     expect({ unreadable, loss }).toEqual({ unreadable: [], loss: null });
@@ -88,12 +88,12 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
   it.each([
     ['what people say', { ...accepted?.value, notes }],
     ['a value that only newer programs know', { ...accepted?.value, phase: { name: 'paused' } }],
-  ])('refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
+  ])('oldest: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
     const value = taskStateSchema.parse(state);
     const register = { ...someRegister(1), accepted: accepted && { ...accepted, value } };
     await fill([...everyKind(taskOf('a')), { kind: 'register', task: taskOf('a'), register }]);
     const writes = await readFile(join(home, 'store.writes'), 'utf8');
-    await expect((await released()).open()).rejects.toMatchObject({ code: 'newer-format' });
+    await expect((await released('oldest')).open()).rejects.toMatchObject({ code: 'newer-format' });
     expect(await readFile(join(home, 'store.writes'), 'utf8')).toBe(writes);
     const store = createLevelStore(join(home, 'store'));
     const { stored, unreadable, loss } = await store.open();

@@ -11,6 +11,7 @@ import { openTask, type SignedRecord, type Task } from '../../src/protocol/recor
 import type { TaskState } from '../../src/protocol/state.ts';
 import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
+import type { Release } from '../support/other-programs.ts';
 import { aboutNow, type Incoming, openedMembers } from './opened.ts';
 import type { Outgoing } from './records.ts';
 import type { OtherVersion } from './result.ts';
@@ -35,7 +36,8 @@ const loaded = new Map<OtherVersion, Program>();
 
 /** Must be called before a run with this version. @throws if this clone lacks the released one. */
 export async function load(version: OtherVersion | undefined): Promise<void> {
-  if (version !== undefined) loaded.set(version, version === 'later' ? later : await released());
+  if (version !== undefined)
+    loaded.set(version, version === 'later' ? later : await released(version === 'released' ? 'oldest' : 'latest'));
 }
 
 export function programOf(version: OtherVersion): Program {
@@ -44,16 +46,18 @@ export function programOf(version: OtherVersion): Program {
   return program;
 }
 
-async function released(): Promise<Program> {
+const lacking: Readonly<Record<Release, readonly string[]>> = {
+  oldest: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member'],
+  latest: [],
+};
+
+async function released(release: Release): Promise<Program> {
   const { releasedFolder, whyNotReleased } = await import('../support/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
   const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts'].map(
-    (file) => import(pathToFileURL(join(releasedFolder(), 'src', file)).href),
+    (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
   );
-  return Object.assign(
-    { toBytes, lacks: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member'] },
-    ...(await Promise.all(parts)),
-  );
+  return Object.assign({ toBytes, lacks: lacking[release] }, ...(await Promise.all(parts)));
 }
 
 type Fields = Readonly<Record<string, unknown>>;

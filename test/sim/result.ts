@@ -5,7 +5,8 @@ export const Profiles = ['calm', 'distant', 'rough', 'hostile'] as const;
 export type Profile = (typeof Profiles)[number];
 
 /** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */
-export const OtherVersions = ['released', 'later'] as const;
+/** `released` is the oldest release that is supported. */
+export const OtherVersions = ['released', 'latest-release', 'later'] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
 export interface RunOptions {

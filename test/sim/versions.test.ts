@@ -16,9 +16,9 @@ it('peers of a later version and of this one keep every promise together', async
   expect(await violationsBeside('later')).toEqual([]);
 });
 
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'so do peers of the released version and of this one',
-  async () => {
-    expect(await violationsBeside('released')).toEqual([]);
+it.skipIf(whyNotReleased !== null).each(['released', 'latest-release'] as const)(
+  whyNotReleased ?? 'so do peers of this version beside: %s',
+  async (beside) => {
+    expect(await violationsBeside(beside)).toEqual([]);
   },
 );

@@ -5,10 +5,15 @@ import { fileURLToPath } from 'node:url';
 import { protocols } from '../../src/protocol/mesh/hello.ts';
 
 /**
- * The oldest version that people may still run, or have data from. Later versions must open its state folder and work with
- * its peers. Change it only when that version is no longer supported.
+ * The versions that people may still run, or have data from. Later versions must open their state folders and work with
+ * their peers. Remove one only when it is no longer supported.
  */
-const commit = 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f';
+const commits = {
+  oldest: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
+  latest: '92942b661b067afd2411b8442a54965c368fae11',
+} as const;
+export type Release = keyof typeof commits;
+export const releases: readonly Release[] = ['oldest', 'latest'];
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */
@@ -16,12 +21,15 @@ const cache = join(root, '.cache');
 const sources = ['src', 'scripts', 'package.json'];
 const peerIn = (folder: string): string => join(folder, 'dist', 'cli.js');
 
-/** Why the released program cannot be built, or null. */
-export const whyNotReleased: string | null = hasCommit()
-  ? null
-  : `the released program is missing: this folder's git history does not contain the commit ${commit}`;
+const missing = Object.values(commits).find((commit) => !hasCommit(commit));
 
-function hasCommit(): boolean {
+/** Why the released programs cannot be built, or null. */
+export const whyNotReleased: string | null =
+  missing === undefined
+    ? null
+    : `a released program is missing: this folder's git history does not contain the commit ${missing}`;
+
+function hasCommit(commit: string): boolean {
   try {
     execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root, stdio: 'ignore' });
     return true;
@@ -31,7 +39,8 @@ function hasCommit(): boolean {
 }
 
 /** Returns the path of the released `peer`. It is built only once, which takes seconds. */
-export function releasedProgram(): string {
+export function releasedProgram(release: Release): string {
+  const commit = commits[release];
   const built = join(cache, `released-${commit}`);
   if (!existsSync(built)) {
     mkdirSync(cache, { recursive: true });
@@ -53,7 +62,7 @@ export function releasedProgram(): string {
 }
 
 /** Its sources are in `src`. */
-export const releasedFolder = (): string => dirname(dirname(releasedProgram()));
+export const releasedFolder = (release: Release): string => dirname(dirname(releasedProgram(release)));
 
 /** Returns the path of a `peer` that has only the protocol changed: it speaks the next one, and no other. */
 export function nextProgram(): string {
