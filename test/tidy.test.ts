@@ -128,8 +128,9 @@ const short: Rule = ({ text }) => {
   return lines > maxLines ? [`has ${lines} lines`] : [];
 };
 
-/** A test that measures time fails on a busy machine. `npm run bench` measures. */
-const timeless: Rule = ({ code }) => [
+/** A test that measures time or memory fails on a busy machine. `npm run bench` and `npm run test:soak` measure. */
+const timeless: Rule = ({ path, code }) => [
+  ...(/process\.(?:memory|cpu)Usage\(/.test(code) && !isUnder(path, ['test/soak']) ? ['measures the process'] : []),
   ...(/^\s*expect\(.*\.now\(\) - [a-z]/im.test(code) ? ['expects an elapsed time'] : []),
   ...(/^\s*(?:\}, )?\d+(?:_000)+,?\n?\);$|^\s*(?:it|test)\b.*\{ timeout: \d/m.test(code)
     ? ['has its own time limit']

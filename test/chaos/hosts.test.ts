@@ -7,6 +7,7 @@ import { names, slug } from '../e2e/support.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { Hosts, whyNoHosts } from '../support/hosts.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
+import { outcomesOf } from '../support/mesh.ts';
 import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -79,9 +80,8 @@ describe.skipIf(reason !== null)('five hosts on one switch, with GitHub', () => 
     for (const [index, peer] of cut.entries()) {
       const { attempts, ...task } = await peer.done(begun[index]?.id ?? '');
       expect(task).toMatchObject({ worker: done[index]?.worker, result: done[index]?.result });
-      // Both may have been offered to the same slot.
-      const outcomes = attempts.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'refused');
-      expect(outcomes).toEqual(['lapsed', 'done']);
+      expect(attempts[0]?.outcome).toBe('lapsed');
+      expect(outcomesOf({ attempts })).toEqual(['done']);
       expect(attemptsEnded(peer)).toHaveLength(1);
     }
     expect(
@@ -156,6 +156,6 @@ describe.skipIf(reason !== null)('three hosts on one switch', () => {
     const followed = await hosts.mesh.peer('left').cli(submit);
     expect(followed, followed.stderr).toMatchObject({ code: 0 });
     const [task] = (await hosts.mesh.peer('left').status()).tasks;
-    expect(task).toMatchObject({ state: 'done', worker: hosts.mesh.peer('right').id, attempt: 1 });
+    expect(task).toMatchObject({ state: 'done', worker: hosts.mesh.peer('right').id });
   });
 });

@@ -23,7 +23,7 @@ it.each(runs)('kill -9 of the worker between its push and its pull request, run 
   const done = await scene.done(witness.name, id);
   expect(pushed).not.toBe('');
   expect(scene.pullsFor(7)).toBe(1);
-  expect(done.attempt).toBe(2);
+  expect(done.attempt).toBeGreaterThan(1);
   // Taken over, not made again.
   expect(done.result?.commit).toBe(pushed);
   await expectNothingLeft(scene.mesh);

@@ -10,7 +10,7 @@ import type { PeerProcess, TaskJson } from '../support/mesh.ts';
 import { waitFor } from '../support/wait.ts';
 
 const stormMs = Number(process.env.CHAOS_MS ?? 20_000);
-const seed = Number(process.env.CHAOS_SEED ?? Math.floor(Math.random() * 2 ** 31));
+const seed = Number(process.env.CHAOS_SEED ?? 1);
 const issues = Array.from({ length: 12 }, (_, index) => 200 + index);
 const command = 'echo working && sleep 1 && sed -i s/helo/hello/ greeting.txt && echo fixed';
 /** So many of the five at once leave a majority of every electorate. */

@@ -6,6 +6,7 @@ import { expectNothingLeft } from '../e2e/leftovers.ts';
 import { generalists, Scene } from '../e2e/support.ts';
 import type { Env } from '../support/cli.ts';
 import type { TaskJson } from '../support/mesh.ts';
+import { outcomesOf } from '../support/mesh.ts';
 import type { Call } from '../support/messages-api/call.ts';
 import { conversation, type Script, says, turn } from '../support/messages-api/script.ts';
 import type { ApiKind, ScriptedApi } from '../support/scripted-api.ts';
@@ -73,7 +74,8 @@ export function describeInAMesh({ executor, api: kind, tools, env, planEnv, sess
       await worker.end('SIGKILL');
       const witness = scene.mesh.peers.find((peer) => peer !== worker)?.name ?? '';
       const done = await scene.done(witness, id);
-      expect(done.attempts.map(({ outcome }) => outcome)).toEqual(['lapsed', 'done']);
+      expect(done.attempts[0]?.outcome).toBe('lapsed');
+      expect(outcomesOf(done)).toEqual(['done']);
       expect(done.attempts[1]?.costUsd).toBeGreaterThan(0);
       expect(scene.filesAt(done.result?.commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
       expect(scene.pullsFor(7)).toBe(1);
@@ -139,7 +141,7 @@ export function describeInAMesh({ executor, api: kind, tools, env, planEnv, sess
       // Longer than this test takes.
       plans.usedUpNextForS = 3_600;
       const handedOver = await scene.done('alpha', await scene.submit('alpha'));
-      expect(handedOver.attempts.map(({ outcome }) => outcome)).toEqual(['quota', 'done']);
+      expect(outcomesOf(handedOver)).toEqual(['quota', 'done']);
       const [first, next] = handedOver.attempts;
       const spent = first?.worker ?? '';
       expect(next?.worker).not.toBe(spent);
@@ -152,7 +154,7 @@ export function describeInAMesh({ executor, api: kind, tools, env, planEnv, sess
       // Short enough to end during this test.
       plans.usedUpNextForS = 3;
       const another = await scene.done('alpha', await scene.submit('alpha', 8));
-      expect(another.attempts.map(({ outcome }) => outcome)).toEqual(['quota', 'done']);
+      expect(outcomesOf(another)).toEqual(['quota', 'done']);
       const brief = another.attempts[0]?.worker ?? '';
       expect(brief).not.toBe(spent);
       await waitFor('it is back', async () => (await unavailable(brief)) === null);

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { outcomesOf } from '../support/mesh.ts';
 import { waitFor } from '../support/wait.ts';
 import { generalists, Scene } from './support.ts';
 
@@ -19,7 +20,8 @@ it('what a killed worker had saved is gone on with elsewhere, and published', as
   if (saved.worker === null || witness === undefined) throw new Error('nobody works on it');
   await scene.peer(saved.worker).end('SIGKILL');
   const done = await scene.done(witness.name, id);
-  expect(done.attempts.map(({ outcome }) => outcome)).toEqual(['lapsed', 'done']);
+  expect(done.attempts[0]?.outcome).toBe('lapsed');
+  expect(outcomesOf(done)).toEqual(['done']);
   const { commit } = done.result ?? {};
   expect(scene.filesAt(commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
   expect(scene.pullsFor(7)).toBe(1);
@@ -45,7 +47,7 @@ it('a worker that is stopped hands its work over as it is', async () => {
   });
   expect(await scene.peer(worker).end('SIGTERM')).toBe(0);
   const done = await scene.done(witness.name, id);
-  expect(done.attempts.map(({ outcome }) => outcome)).toEqual(['drained', 'done']);
+  expect(outcomesOf(done)).toEqual(['drained', 'done']);
   expect(done.worker).not.toBe(worker);
   expect(scene.filesAt(done.result?.commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
 });

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runCli } from '../support/cli.ts';
 import type { TaskJson } from '../support/mesh.ts';
+import { outcomesOf } from '../support/mesh.ts';
 import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { names, Scene, slug } from './support.ts';
@@ -73,7 +74,8 @@ it('a prompt becomes a branch of a plain git repository', async () => {
   expect(followed, followed.stderr).toMatchObject({ code: 0 });
   const { id } = JSON.parse(followed.stdout.trim().split('\n').at(-1) ?? '') as TaskJson;
   const task = await scene.done('beta', id);
-  expect(task).toMatchObject({ attempt: 1, result: { pullRequest: null } });
+  expect(outcomesOf(task)).toEqual(['done']);
+  expect(task).toMatchObject({ result: { pullRequest: null } });
   const branch = task.result?.branch ?? '';
   expect(branchesOf(bare)[branch]).toBe(task.result?.commit);
   expect(git(bare, 'show', `${branch}:greeting.txt`)).toBe('hello world');
@@ -86,7 +88,8 @@ it('what still fails after two rounds of fixes is a draft pull request that says
   const submit = ['submit', '--issue', '90', '--repo', slug, '--verify', verify];
   const { id } = await scene.peer('alpha').json<{ id: string }>(submit);
   const done = await scene.done('beta', id);
-  expect(done).toMatchObject({ attempt: 1, result: { verified: false, pullRequest: { number: expect.any(Number) } } });
+  expect(outcomesOf(done)).toEqual(['done']);
+  expect(done).toMatchObject({ result: { verified: false, pullRequest: { number: expect.any(Number) } } });
   const [pull, ...others] = scene.github.pulls().filter(({ head }) => head === 'peer/issue-90');
   expect(others).toEqual([]);
   expect(pull).toMatchObject({ state: 'open', draft: true });

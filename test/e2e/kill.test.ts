@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomesOf } from '../support/mesh.ts';
 import { Killing, runs } from './kill.ts';
 
 describe.each(runs)('kill -9 in the middle of the work, run %i', () => {
@@ -17,18 +18,20 @@ describe.each(runs)('kill -9 in the middle of the work, run %i', () => {
     expect(after.worker).not.toBe(before.worker);
   });
 
-  it('of the leader: the worker goes on, and no attempt is lost', async () => {
+  it('of the leader: another one leads the task to its end', async () => {
     const { before, after } = await mesh.inTheMiddle(({ worker, leader, submitter }) =>
       leader !== worker && leader !== submitter ? leader : null,
     );
-    expect(after).toMatchObject({ attempt: 1, worker: before.worker });
+    expect(after.attempts[0]?.worker).toBe(before.worker);
+    expect(outcomesOf(after)).toEqual(['done']);
   });
 
-  it('of the peer that took the submission and leads the task: the worker goes on', async () => {
+  it('of the peer that took the submission and leads the task: the task is not lost', async () => {
     const { before, after } = await mesh.inTheMiddle(({ worker, leader, submitter }) =>
       submitter === leader && submitter !== worker ? submitter : null,
     );
-    expect(after).toMatchObject({ attempt: 1, worker: before.worker });
+    expect(after.attempts[0]?.worker).toBe(before.worker);
+    expect(outcomesOf(after)).toEqual(['done']);
   });
 
   it('of the peer that took the submission and works on it: another one does it', async () => {

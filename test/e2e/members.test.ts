@@ -54,7 +54,7 @@ it('a PC that is removed stops, and PCs that were off get the new key', async ()
   const stolen = readFileSync(join(beta.home, 'mesh.json'), 'utf8');
   const { stdout } = await alpha.cli(['remove', 'beta']);
   expect(stdout).toContain('removed beta');
-  await waitFor('beta to stop', () => !beta.isAlive);
+  await beta.ended();
   expect((await alpha.status()).lost).toEqual([]);
   expect((await alpha.cli(['remove', 'beta'])).stderr).toContain('beta was removed before');
   expect(beta.log).toContain('alpha has removed this PC from the mesh home');
@@ -62,12 +62,11 @@ it('a PC that is removed stops, and PCs that were off get the new key', async ()
 
   // A thief has everything that was on its disk.
   writeFileSync(join(beta.home, 'mesh.json'), stolen);
-  const again = beta.start().catch(() => {});
+  const again = Promise.all([beta.start().catch(() => {}), beta.ended()]);
   await gamma.start();
   await sees(gamma, ['alpha', 'gamma']);
   await sees(alpha, ['alpha', 'gamma']);
   await again;
-  await waitFor('beta to learn that it was removed', () => !beta.isAlive);
   expect(statesIn(await gamma.json<MembersJson>(['members']))).toEqual({ alpha: 'on', beta: 'removed', gamma: 'here' });
 });
 

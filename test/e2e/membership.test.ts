@@ -51,7 +51,7 @@ it('of a peer and a copy of its state folder, the one that was started later end
     await original.start();
     await waitFor('both are linked', async () => (await hub.status()).peers.length === 2);
     await copy.start();
-    await waitFor('the copy has ended', () => !copy.isAlive);
+    await copy.ended();
     expect(copy.log).toContain("runs with a copy of this peer's state folder");
     expect(original.isAlive).toBe(true);
     await waitFor('the original is linked again', async () => (await hub.status()).peers.length === 2);

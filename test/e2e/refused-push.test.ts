@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startGitServer } from '../support/git-server.ts';
-import { Mesh } from '../support/mesh.ts';
+import { Mesh, outcomesOf } from '../support/mesh.ts';
 import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
 import { generalists } from './support.ts';
 
@@ -32,7 +32,8 @@ it('work that the git server refuses is kept, and a retry on another PC publishe
   const [task] = (await mesh.peer('alpha').status()).tasks;
   const reason =
     'the server refuses the push (pre-receive hook declined): GH013: rule violations workflow files need another scope';
-  expect(task).toMatchObject({ state: 'failed', attempt: 1, reason, keptWork: { finished: true } });
+  expect(task && outcomesOf(task)).toEqual(['failed']);
+  expect(task).toMatchObject({ state: 'failed', reason, keptWork: { finished: true } });
   const id = task?.id ?? '';
   const told = await mesh.peer('beta').cli(['task', id]);
   expect(told.stdout).toMatch(

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { outcomesOf } from '../support/mesh.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
 import { generalists, Scene } from './support.ts';
@@ -56,7 +57,7 @@ it('a PC without the agent lets a free one review its change', async () => {
   await alpha.end('SIGTERM');
   await scene.mesh.makeWhole();
   const done = await scene.done('alpha', await scene.submit('alpha'));
-  expect(done.attempts.map((one) => [one.worker, one.outcome])).toEqual([[alpha.id, 'done']]);
+  expect([done.worker, outcomesOf(done)]).toEqual([alpha.id, ['done']]);
   expect(done.result?.secondLook).toEqual({ by: 'anthropic', remarks: 1 });
   expect(scene.fileAt(done.result?.commit ?? '', 'greeting.txt')).toBe('hello.\n');
   expect(JSON.stringify(api.calls.at(-1)?.messages)).toContain('+hello');

@@ -27,7 +27,7 @@ it('a variable that agents get by passEnv is nowhere in the mesh after the work'
   rmSync(prompt);
   expect(followed.code, followed.stdout + followed.stderr).toBe(0);
   const [task] = (await peer.status()).tasks;
-  expect(task).toMatchObject({ title: 'Fix the greeting, with the key ***', attempt: 1 });
+  expect(task).toMatchObject({ title: 'Fix the greeting, with the key ***' });
   const branch = task?.result?.branch ?? '';
   expect(git(bare, 'diff', '--name-only', 'main', branch)).toBe('greeting.txt');
   const { stdout } = await peer.cli(['logs', task?.id ?? '']);

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { outcomesOf } from '../support/mesh.ts';
 import { conversation, says, turn, usageLimit, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
 import { releasedProgram, whyNotReleased } from '../support/other-programs.ts';
@@ -27,7 +28,7 @@ it('if the first agent reaches its limit on all PCs, the second one finishes its
   expect(agents(await scene.status('alpha'))).toEqual(starts.map(() => ['anthropic', [false, false]]));
 
   const done = await scene.done('alpha', await scene.submit('alpha'));
-  expect(done.attempts.map(({ outcome }) => outcome)).toEqual(['quota', 'done']);
+  expect(outcomesOf(done)).toEqual(['quota', 'done']);
   const commit = done.result?.commit ?? '';
   expect([scene.fileAt(commit, 'half.txt'), scene.fileAt(commit, 'rest.txt')]).toEqual(['half\n', 'rest\n']);
   expect(scene.pullsFor(7)).toBe(1);
@@ -45,7 +46,7 @@ it('if the first agent reaches its limit on all PCs, the second one finishes its
 it.skipIf(whyNotReleased !== null)('the released program on another PC understands which agent works', async () => {
   const command = ['--command', 'echo b > b.txt'];
   const several = { name: 'alpha', args: ['--executor', 'anthropic,command', ...command] };
-  const released = { name: 'beta', program: releasedProgram(), args: [...command, '--capacity', '0'] };
+  const released = { name: 'beta', program: releasedProgram('oldest'), args: [...command, '--capacity', '0'] };
   await using api = await new MessagesApi(() => usageLimit(Math.ceil(Date.now() / 1_000) + 3_600)).start();
   const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-alpha', LOG_LEVEL: 'debug' };
   await using scene = await Scene.start(
@@ -58,7 +59,7 @@ it.skipIf(whyNotReleased !== null)('the released program on another PC understan
   const seen = async () => (await scene.status('beta')).peers.find(({ name }) => name === 'alpha')?.executor;
   expect(await seen()).toBe('anthropic');
   const done = await scene.done('beta', await scene.submit('beta'));
-  expect(done.attempts.map(({ outcome }) => outcome)).toEqual(['quota', 'done']);
+  expect(outcomesOf(done)).toEqual(['quota', 'done']);
   await waitFor('beta sees the other agent', async () => (await seen()) === 'command');
   const events = scene.peer('beta').events();
   expect(events.filter(({ event }) => event === 'bad-frame' || event === 'bad-message')).toEqual([]);

@@ -76,7 +76,7 @@ const removedMember: Make = async ({ mesh }) => {
   const cellar = mesh.add({ name: 'cellar' });
   await mesh.makeWhole();
   expect(await mesh.peer('alpha').cli(['remove', 'cellar'])).toMatchObject({ code: 0 });
-  await waitFor('it has stopped', () => !cellar.isAlive);
+  await cellar.ended();
   // Its environment still has the key, and its store the addresses of the others.
   rmSync(join(cellar.home, 'mesh.json'));
   const starting = cellar.start().catch(() => {});

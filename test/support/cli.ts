@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { delimiter, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { patientMs, waitFor } from './wait.ts';
+import { livenessChecks, patientMs, waitFor } from './wait.ts';
 
 /** The built command, which a person runs as `peer`. */
 export const cliPath = fileURLToPath(new URL('../../dist/cli.js', import.meta.url));
@@ -37,7 +37,10 @@ export class CliRun {
   readonly child: ChildProcess;
   stdout = '';
   stderr = '';
+  /** Whether a test has ended it, or expects its end. */
   #isEnded = false;
+  readonly #death = (): string | null =>
+    this.ownEnd && `the peer with the pid ${this.child.pid} has ${this.ownEnd}:\n${this.stderr.slice(-3_000)}`;
 
   constructor(args: readonly string[], env: Env, { cwd, bin, nodeArgs = [] }: CliOptions = {}) {
     const [program, first] = bin === undefined ? [process.execPath, [...nodeArgs, cliPath]] : [bin, []];
@@ -70,6 +73,7 @@ export class CliRun {
 
   /** Ends the process, also a stopped one, and returns its exit code. */
   async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
+    livenessChecks.delete(this.#death);
     if (!this.isOver) {
       const ended = once(this.child, 'exit');
       this.signal('SIGCONT');
@@ -81,6 +85,7 @@ export class CliRun {
 
   /** Waits until it has ended by itself, and has printed everything. Returns its exit code. */
   async ended(): Promise<number | null> {
+    this.#isEnded = true;
     const { stdout, stderr } = this.child;
     if (!this.isOver || stdout?.closed === false || stderr?.closed === false) await once(this.child, 'close');
     return this.child.exitCode;
@@ -92,13 +97,15 @@ export class CliRun {
     return whole.map((line) => JSON.parse(line) as Record<string, unknown>);
   }
 
-  /** Waits for the event that says that a peer is ready. */
-  ready(): Promise<Record<string, unknown>> {
+  /** Waits for the event that says that a peer is ready. From then on, every wait fails if the peer dies. */
+  async ready(): Promise<Record<string, unknown>> {
     const isReady = () => {
       if (this.isOver) throw new Error(`the peer has ended with ${this.child.exitCode}: ${this.stderr}`);
       return this.events().find(({ event }) => event === 'ready');
     };
-    return waitFor('the peer to be ready', isReady, () => this.stderr);
+    const ready = await waitFor('the peer to be ready', isReady, () => this.stderr);
+    livenessChecks.add(this.#death);
+    return ready;
   }
 }
 

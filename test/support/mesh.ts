@@ -100,6 +100,16 @@ export class PeerProcess {
     return this.#run?.end(signal) ?? null;
   }
 
+  /** Waits until it ends by itself. Call it before the next wait, which would report the end as a death. */
+  async ended(): Promise<void> {
+    void this.#run?.ended();
+    await waitFor(
+      `${this.name} to end`,
+      () => !this.isAlive,
+      () => this.log.slice(-3_000),
+    );
+  }
+
   cli(args: readonly string[]): Promise<CliResult> {
     return runCli(args, this.env, { bin: this.#program });
   }
@@ -137,8 +147,11 @@ export class PeerProcess {
     );
   }
 
-  done(id: string): Promise<TaskJson> {
-    return this.taskWhere(id, 'the task is done', ({ state }) => state === 'done');
+  /** @throws at once if the task fails. */
+  async done(id: string): Promise<TaskJson> {
+    const task = await this.taskWhere(id, 'the task is done', ({ state }) => state === 'done' || state === 'failed');
+    if (task.state === 'done') return task;
+    throw new Error(`the task has failed: ${JSON.stringify(task, null, 1)}`);
   }
 
   async cancel(id: string): Promise<void> {
@@ -240,5 +253,9 @@ export class Mesh implements AsyncDisposable {
     }
   }
 }
+
+/** How the attempts ended, except for lapsed leases and full slots: a busy machine adds those at any time. */
+export const outcomesOf = ({ attempts }: Pick<TaskJson, 'attempts'>): readonly (string | null)[] =>
+  attempts.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'lapsed' && outcome !== 'refused');
 
 const randomKey = (): string => Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString('hex');

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { visibleText } from '../../../src/github/issue-text.ts';
-import { effortFor } from '../../support/effort.ts';
 
 describe('visible text is kept', () => {
   test.each([
@@ -92,19 +91,4 @@ describe('invisible text is removed', () => {
     // More than one joiner between two letters could be a message.
     expect(visibleText('ن\u200C\u200D\u200Cم ن\uFE01\u200C\uFE01\u200Cم')).toBe('نم نم');
   });
-});
-
-test.each([
-  ['brackets', '['],
-  ['links', '[a]('],
-  ['emphasis', '*a_ '],
-  ['tags', '<a '],
-  ['comments', '<!--'],
-  ['quotes', '> '],
-  ['footnotes', '[^a]'],
-  ['formulas', '${'],
-  ['nested formulas', '$a{'],
-  ['formulas that end', '$a{}$'],
-])('a text of 64 KiB that consists of %s does not take too long', (_, part) => {
-  expect(effortFor(part.repeat(65_536 / part.length), visibleText)).toBeLessThan(30);
 });

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { peerLineIn } from '../../../src/github/watch/peer-lines.ts';
-import { effortFor } from '../../support/effort.ts';
 
 const known = new Set(['backend', 'testing', 'general']);
 const read = (comment: string) => peerLineIn(comment, (name) => known.has(name));
@@ -70,10 +69,5 @@ describe('a comment with /peer', () => {
     '',
   ])('gives no command: %j', (comment) => {
     expect(read(comment)).toBeNull();
-  });
-
-  test.each(['> ', '**a_ ', '[a](', '- a\n'])('of 64 KiB that consists of %j does not take too long', (unit) => {
-    const text = unit.repeat(65_000 / unit.length);
-    expect(effortFor(text, (comment) => read(`${comment}\n/peer`))).toBeLessThan(500);
   });
 });

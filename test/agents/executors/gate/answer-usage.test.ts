@@ -1,5 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { constants } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import { usageListener } from '../../../../src/agents/executors/gate/answer-usage.ts';
 import { usageOf } from '../../../../src/agents/executors/gate/api-usage.ts';
@@ -37,13 +36,6 @@ function heard(contentType: string, pieces: Iterable<string | Buffer>): readonly
   for (const piece of pieces) listener.hear(typeof piece === 'string' ? Buffer.from(piece) : piece);
   listener.end(mostOutput);
   return told;
-}
-/** The memory in use after a garbage collection. */
-function heldBytes(): number {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
 }
 const event = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
 const started = (usage: unknown): string => event('message_start', { message: { model, usage } });
@@ -105,14 +97,12 @@ describe('a stream', () => {
     expect(lastOf(odd, ...events)).toMatchObject(used);
   });
 
-  test('with a 64 MiB event is not kept in memory, and its next events are read', () => {
+  test('with an event that no string can hold is skipped, and its next events are read', () => {
     const piece = Buffer.alloc(1024 * 1024, 'a');
-    const before = heldBytes();
     function* pieces(): Generator<string | Buffer> {
       yield events[0] ?? '';
       yield 'event: content_block_delta\ndata: ';
-      for (let i = 0; i < 64; i++) yield piece;
-      expect(heldBytes() - before).toBeLessThan(16 * 2 ** 20);
+      for (let i = 0; i <= constants.MAX_STRING_LENGTH / piece.length; i++) yield piece;
       yield `\n\n${events.slice(1).join('')}`;
     }
     expect(heard(type.stream, pieces()).at(-1)).toMatchObject(used);

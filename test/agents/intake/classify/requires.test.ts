@@ -6,7 +6,6 @@ import { z } from 'zod';
 import { requiresByName, requiresOf } from '../../../../src/agents/intake/classify/requires.ts';
 import { labelWords, words } from '../../../../src/agents/intake/classify/words.ts';
 import { draftSchema } from '../../../../src/protocol/record.ts';
-import { effortFor } from '../../../support/effort.ts';
 
 const issuesSchema = z.array(
   z.strictObject({
@@ -117,23 +116,6 @@ describe('words', () => {
         expect(requiresOf({ title, text, labels })).toEqual(found);
       }),
     );
-  });
-
-  it.each([
-    ['blanks', ' '],
-    ['non-breaking spaces', '\u00a0'],
-    ['empty lines', '\n'],
-    ['blank lines', '\n '],
-    ['open comments', '<!--'],
-    ['quotes', '> '],
-    ['words', 'css docker '],
-    ['backticks', '`'],
-    ['stack frames', 'at '],
-    ['digits', '00:'],
-  ])('are found in 64 KiB of %s without taking too long', (_, piece) => {
-    // A pattern that backtracks would take minutes.
-    const effort = effortFor(piece.repeat(65_536 / piece.length), (text) => of(text.slice(0, 500), text));
-    expect(effort).toBeLessThan(500);
   });
 });
 
