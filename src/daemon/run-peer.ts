@@ -27,7 +27,7 @@ import { openHttp, pageLinks, tokenPlace, warnOfOpenApi } from './http-api.ts';
 import { limitLog } from './log/limit-log.ts';
 import { createLog, logLevel } from './log/log.ts';
 import { outlet } from './log/outlet.ts';
-import { watchProblems } from './log/watch-problems.ts';
+import { logFailures, watchProblems } from './log/watch-problems.ts';
 import { firstMesh } from './mesh/first-mesh.ts';
 import { MeshKeeper } from './mesh/mesh-keeper.ts';
 import { invite, memberRoutes } from './mesh/routes.ts';
@@ -77,6 +77,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   }
 
   await using open = new Opened();
+  open.defer(logFailures(log));
   let watching: RunningWatcher | null = null;
   // Before the other peers hear of this one: the port may be taken.
   const http = open.adopt(await openHttp(options, home, context.env), (one) => one?.close());

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { secrets } from '../base/secrets/secrets.ts';
+import { persistentFailures, spawn } from '../base/supervisor.ts';
 import type { LogPiece, NoLog } from '../protocol/agent.ts';
 import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
@@ -9,6 +10,7 @@ import { type Allowance, Allowances } from './allowances.ts';
 import type { Copies } from './checkpoints/copies.ts';
 import type { Core } from './core/core.ts';
 import type { Command, Effect, Input, MeshState, PeerEvent, Reply } from './core/step/io.ts';
+import { levelOf } from './core/step/log-level.ts';
 import type { View } from './core/view.ts';
 import { LogQueries } from './log-queries.ts';
 import { Mailbox } from './mailbox.ts';
@@ -142,6 +144,7 @@ export class Driver implements PeerService {
     return [
       ...(this.#isLockedOut ? [{ type: 'locked-out', mesh: this.mesh } as const] : []),
       ...this.#copyWatch.added(this.#parts.network.obstacles()),
+      ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
       ...clockProblems(view.clocks()),
       ...this.#allowances.slowed().map((peer) => ({ type: 'sends-too-much' as const, name: nameOf(peer) })),
       ...view
@@ -287,7 +290,7 @@ export class Driver implements PeerService {
   /** Null if the core does not handle it. */
   #inputOf(from: PeerId, message: Message): Input | null {
     if (message.type === 'log-query') {
-      void this.#logs.answer(from, message);
+      spawn('sending a log', () => this.#logs.answer(from, message));
       return null;
     }
     if (message.type === 'log-piece') {
@@ -373,25 +376,8 @@ export class Driver implements PeerService {
   }
 
   #emit(event: PeerEvent): void {
-    if (event.type !== 'task') this.#parts.log(this.#levelOf(event), event.type, event);
-    for (const listener of this.#listeners) listener(event);
-  }
-
-  #levelOf(event: PeerEvent): 'debug' | 'info' | 'warn' {
-    switch (event.type) {
-      case 'story':
-        // After a start, other peers send older events of the story. They are no news to a reader of the log.
-        // Nobody needs to know who leads a task.
-        return event.story.at >= this.startedAt.getTime() && event.story.event !== 'leader' ? 'info' : 'debug';
-      case 'lease':
-      case 'generation':
-      case 'watches':
-        return 'debug';
-      case 'never-begun':
-        return 'warn';
-      default:
-        return 'info';
-    }
+    if (event.type !== 'task') this.#parts.log(levelOf(event, this.startedAt.getTime()), event.type, event);
+    for (const listener of this.#listeners) spawn('handling an event', () => listener(event));
   }
 }
 

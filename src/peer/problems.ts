@@ -1,9 +1,13 @@
+import { oneLine } from '../base/lines.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { Obstacle } from './network/obstacles.ts';
 
 /** People do not set clocks to the second, and a few minutes make no difference. */
 const toleranceMs = 5 * 60_000;
+
+/** In characters. */
+const maxReason = 200;
 
 export type ClockProblem =
   /** This clock differs from the majority of the mesh. */
@@ -24,8 +28,15 @@ export type ExcessProblem =
   /** It has submitted so many tasks that are still open that no more are taken from it. */
   | { readonly type: 'too-many-open'; readonly name: string; readonly isHere: boolean };
 
+/** Background work keeps failing. */
+interface Failing {
+  readonly type: 'keeps-failing';
+  readonly name: string;
+  readonly reason: string;
+}
+
 /** Something a person must fix before the PCs can work together. */
-export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut;
+export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut | Failing;
 
 /** The clocks that are wrong, judged by the peers that are up. */
 export function clockProblems(clocks: readonly PeerClock[]): readonly ClockProblem[] {
@@ -67,6 +78,8 @@ export function problemText(problem: Problem): string {
       return `another PC (${problem.host}) runs with a copy of this peer's state folder: on the PC with the copy, stop the peer, remove identity.key from that folder, and start it again`;
     case 'locked-out':
       return `the mesh ${problem.mesh} has a new key, and does not know this PC: run \`peer invite\` on one of its PCs and \`peer join\` here`;
+    case 'keeps-failing':
+      return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReason)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {
       const { name, isHere, aheadMs } = problem;
       const where = isHere ? "this PC's clock" : `${name}'s clock`;

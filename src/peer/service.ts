@@ -33,7 +33,7 @@ export interface PeerService {
   /** What a person must fix before the PCs can work together. Empty if nothing is wrong. */
   problems(): readonly Problem[];
   command(command: Command): Promise<Reply>;
-  /** Returns a function that unsubscribes. A listener must not throw. */
+  /** Returns a function that unsubscribes. A listener that throws is logged, and gets the next event. */
   subscribe(listener: (event: PeerEvent) => void): () => void;
   /** A piece of an attempt's log, from this PC or from the worker's PC. */
   log(query: LogRequest): Promise<LogPiece | NoLog>;

@@ -1,4 +1,5 @@
-import { CliError, ExitCodes } from '../../base/exit.ts';
+import { CliError, ExitCodes, messageOf } from '../../base/exit.ts';
+import { every, onFailure } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
 import { problemText } from '../../peer/problems.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -15,13 +16,19 @@ export function watchProblems(
   end: (error: CliError) => void,
 ): () => void {
   let told: readonly string[] = [];
-  const timer = setInterval(() => {
+  return every('checking for problems', everyMs, () => {
     const problems = service.problems().map((problem) => ({ problem, reason: problemText(problem) }));
     for (const { problem, reason } of problems) {
       if (problem.type === 'copied-identity' && problem.mustStop) end(new CliError(ExitCodes.failed, reason));
       else if (!told.includes(reason)) log('warn', problem.type, { reason });
     }
     told = problems.map(({ reason }) => reason);
-  }, everyMs);
-  return () => clearInterval(timer);
+  });
 }
+
+/** Logs failures of background work. Of a long series, only every power of two is a warning. */
+export const logFailures = (log: Log): (() => void) =>
+  onFailure(({ name, error, count }) => {
+    log(Number.isInteger(Math.log2(count)) ? 'warn' : 'debug', 'failed', { reason: `${name}: ${messageOf(error)}` });
+    if (error instanceof Error) log('debug', 'failed', { stack: error.stack });
+  });
