@@ -8,7 +8,7 @@ import { copied, referenceIn } from '../base/typed/reference.ts';
 import { httpAddress } from '../peer/home/address.ts';
 import { type Executor, Executors, NamedExecutors } from '../peer/home/choices.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { namePattern, specialtyPattern } from '../protocol/values/names.ts';
+import { expectedModel, modelPattern, namePattern, specialtyPattern } from '../protocol/values/names.ts';
 
 /** Parsers of single option values. Each returns the value or throws an error that says what is expected. */
 
@@ -130,6 +130,8 @@ export const folderWithin = parserOf(expectedFolder, innerFolder);
 
 const lengthTrouble = (text: string, most: number): string =>
   `expected 1 to ${most} characters${text.length > most ? `, got ${text.length}` : ''}`;
+
+export const modelName = parserOf(`expected ${expectedModel}`, (text) => (modelPattern.test(text) ? text : null));
 
 /** Text that is not empty and has at most `most` characters. */
 export const textUpTo =

@@ -16,7 +16,7 @@ import {
 import { greatestNumber, Limits } from './values/limits.ts';
 import { Priorities, TriggerEvents } from './values/names.ts';
 import { isNewer, orNewer, wordOf } from './values/newer.ts';
-import { budgetSchema, specialtySchema } from './values/schemas.ts';
+import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts';
 
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
@@ -130,6 +130,8 @@ const draftShape = {
   verify: z.string().min(1).max(2_000).nullable(),
   /** Whether changes to CI workflows are published. They run before anybody has reviewed them. Absent = no. */
   allowWorkflows: z.boolean().optional(),
+  /** The model that a person has asked for. Absent = the PC and the specialist choose. */
+  model: modelSchema.optional(),
   /** For the pull request. Absent = none. */
   labels: z.array(z.string().min(1).max(Limits.label)).max(20).optional(),
   requires: z.object({

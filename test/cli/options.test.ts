@@ -231,6 +231,11 @@ describe('changes to workflows', () => {
   });
 });
 
+it('--model is part of the task', async () => {
+  using world = new World();
+  expect(await draft(world, { prompt: ['x'], repo: 'acme/widgets', model: 'opus' })).toMatchObject({ model: 'opus' });
+});
+
 describe('output', () => {
   it('aligns columns and has no trailing spaces', () => {
     expect(

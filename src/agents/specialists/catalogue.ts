@@ -51,8 +51,9 @@ export async function chooseSpecialist(task: Task, catalogue: Catalogue, reposit
   const specialist = wanted.map((name) => known.get(name)).find((one) => one !== undefined);
   const chosen =
     specialist === undefined ? 'no specialist' : `specialist ${specialist.name} (${originText(specialist)})`;
+  const { model = specialist?.model ?? null } = task.body;
   return {
-    specialist: specialist ?? plainSpecialist,
+    specialist: { ...(specialist ?? plainSpecialist), model },
     notes: [
       ...all.problems.map((problem) => `left out: ${problemText(problem)}`),
       ...all.skipped.map(problemText),

@@ -11,10 +11,11 @@ import { taskHere } from '../github/task-here.ts';
 import { withProgress } from '../output/progress.ts';
 import { printSubmitted } from '../output/submitted.ts';
 import { taskName } from '../output/task-name.ts';
-import { taskArgument, taskHandle } from '../values.ts';
+import { modelName, taskArgument, taskHandle } from '../values.ts';
 
 interface Flags {
   readonly allowWorkflows?: boolean;
+  readonly model?: string;
   readonly follow?: boolean;
   readonly json?: boolean;
 }
@@ -26,6 +27,7 @@ export function addRetry(program: Command, context: Context): void {
     .argument('<id>', taskArgument, taskHandle)
     .argument('[words...]', 'what the agent should know, or - for standard input')
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
+    .option('--model <name>', 'continue with another model, such as opus', modelName)
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON')
     .addHelpText(
@@ -43,9 +45,9 @@ Examples:
   peer retry 3f9a --follow
   peer retry 16 'Look in index.html.'`,
     )
-    .action(async (id: string, given: readonly string[], { allowWorkflows, ...flags }: Flags) => {
+    .action(async (id: string, given: readonly string[], { allowWorkflows, model, ...flags }: Flags) => {
       const words = given.length === 0 ? undefined : await textOf(context, given, 'words are');
-      await repeat(context, id, { allowWorkflows, ...(words && { words }) }, flags);
+      await repeat(context, id, { allowWorkflows, ...(model && { model }), ...(words && { words }) }, flags);
     });
 }
 
@@ -66,7 +68,7 @@ comment that starts with /peer answers too.
 Example:
   peer answer 7 'Use the new client.'`,
     )
-    .action(async (id: string, words: readonly string[], flags: Omit<Flags, 'allowWorkflows'>) => {
+    .action(async (id: string, words: readonly string[], flags: Pick<Flags, 'follow' | 'json'>) => {
       await repeat(context, id, { answer: await textOf(context, words, 'answer is') }, flags);
     });
 }

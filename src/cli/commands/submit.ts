@@ -1,7 +1,17 @@
 import type { Command } from 'commander';
 import { Priorities } from '../../protocol/values/names.ts';
 import type { Context } from '../context.ts';
-import { choice, duration, folderWithin, listed, money, repeated, specialties, textUpTo } from '../values.ts';
+import {
+  choice,
+  duration,
+  folderWithin,
+  listed,
+  modelName,
+  money,
+  repeated,
+  specialties,
+  textUpTo,
+} from '../values.ts';
 import type { SubmitFlags } from '../wanted.ts';
 
 /** The arguments and options that `submit` and `run` share. */
@@ -23,6 +33,11 @@ export const taskOptions = (command: Command): Command =>
     .option('--all-comments', 'let the agent read comments by people without write access, too')
     .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', listed)
     .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', folderWithin)
+    .option(
+      '--model <name>',
+      "the agent's model, such as opus (default: chosen by the PC that does the work)",
+      modelName,
+    )
     .option('--budget-usd <amount>', 'what all attempts together may cost before the task fails', money)
     .option('--timeout <duration>', 'how long an attempt may take (default: 60m)', duration)
     .option('--again', 'submit an issue again whose task has ended, or a closed issue');

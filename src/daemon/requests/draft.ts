@@ -31,6 +31,7 @@ export interface TaskOptions {
   readonly base?: string;
   readonly verify?: string;
   readonly allowWorkflows?: boolean;
+  readonly model?: string;
   readonly allComments?: boolean;
   /** For the pull request. */
   readonly label?: readonly string[];
@@ -204,6 +205,7 @@ export async function draftOf({ env }: Origin, flags: TaskOptions, { labels, ...
   return {
     ...what,
     ...(pullLabels.length > 0 && { labels: [...pullLabels] }),
+    ...(flags.model !== undefined && { model: flags.model }),
     base: flags.base ?? null,
     path: flags.path ?? null,
     verify: flags.verify ?? null,

@@ -174,11 +174,11 @@ export function controlApp(
           'it ended too long ago, and its prompt is no longer stored: submit it with --again',
         );
       const { id } = task.view.task;
-      const { answer, words = answer, allowWorkflows } = body.data;
+      const { answer, words = answer, allowWorkflows, model } = body.data;
       const next = body.data.words === undefined ? null : nextAtWork(service, task);
       const atWork = isTerminal(task.view.state) ? next : id;
       if (atWork !== null) {
-        if (words === undefined || allowWorkflows)
+        if (words === undefined || allowWorkflows || model !== undefined)
           return failure(c, 'conflict', 'the task has not ended: there is nothing to retry');
         const reply = await say(service, atWork, words);
         if (reply !== null) return submitted(c, service, reply);

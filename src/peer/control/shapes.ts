@@ -4,7 +4,7 @@ import { costUsd, taskJsonSchema, time } from '../../facts/task-json.ts';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
-import { budgetSchema, specialtySchema } from '../../protocol/values/schemas.ts';
+import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
 import { ControlErrorCodes } from './errors.ts';
 import { watchesJsonSchema } from './watch-shapes.ts';
 
@@ -84,6 +84,7 @@ export const taskRequestSchema = z
     path: text(500).exactOptional(),
     verify: text(2_000).exactOptional(),
     allowWorkflows: z.boolean().exactOptional(),
+    model: modelSchema.exactOptional(),
     allComments: z.boolean().exactOptional(),
     labels: z.array(text(Limits.label)).max(20).exactOptional(),
     budgetUsd: budgetSchema.exactOptional(),
@@ -104,6 +105,7 @@ export const logQuerySchema = z.object({
 /** What the next round gets that the last one did not have. */
 export const retrySchema = z.strictObject({
   allowWorkflows: z.boolean().default(false),
+  model: modelSchema.exactOptional(),
   /** The answer to the agent's question, or words for the agent that works now. */
   answer: text(Limits.answer).exactOptional(),
   /** What the agent should know: the one that works now, or that of the next round. */

@@ -130,6 +130,12 @@ describe('a retry of a failed task', () => {
     expect(world.task('beta', next)?.task.body).toMatchObject({ allowWorkflows: true, title: 'Fix the greeting' });
   });
 
+  it('continues with the model that a person names', () => {
+    const { world, task } = failed();
+    const next = submitted(world, world.command('beta', { type: 'retry', task, model: 'opus' }));
+    expect(world.task('beta', next)?.task.body.model).toBe('opus');
+  });
+
   it('starts from scratch if a person submits it again instead', () => {
     const { world, task } = failed();
     const next = submitted(world, world.submit('beta', { key }, true));

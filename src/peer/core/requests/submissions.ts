@@ -102,7 +102,7 @@ export class Submissions {
    * Starts the next round of an ended task. If the last round failed, the next one continues from its saved work, and
    * hears what people said in the meantime.
    */
-  retry({ task, allowWorkflows, answer, words }: RetryCommand, requester: Requester, step: Step): void {
+  retry({ task, allowWorkflows, model, answer, words }: RetryCommand, requester: Requester, step: Step): void {
     const entry = this.#catalogue.get(task);
     if (entry === undefined) {
       return this.#answer(
@@ -133,6 +133,7 @@ export class Submissions {
     const draft = {
       ...earlier,
       ...(allowWorkflows && { allowWorkflows }),
+      ...(model !== undefined && { model }),
       ...(answers.length > 0 && { answers }),
       // Somebody has turned to this work, and waits for it. Further answers must not raise it above all other work.
       ...(question !== null && !earlier.answers?.some(isAnswer) && { priority: raised(earlier.priority) }),

@@ -127,6 +127,7 @@ export type Command =
       readonly type: 'retry';
       readonly task: TaskId;
       readonly allowWorkflows?: boolean;
+      readonly model?: string;
       readonly answer?: string;
       readonly words?: string;
     }
