@@ -13,11 +13,21 @@ export async function retrying<T>(
     try {
       return await action();
     } catch (error) {
-      if (!isPassing(error)) throw error;
-      await sleep(pauseMs, undefined, { signal });
+      await pauseAfter(error, pauseMs, signal);
     }
   }
   return action();
+}
+
+/** Work that must wait longer gives up its slot, and a later attempt continues it. */
+const longestWaitMs = 90_000;
+
+/** Waits until another try is worthwhile and allowed. Throws the error if it is not temporary, or lasts too long. */
+export async function pauseAfter(error: unknown, pauseMs: number, signal: AbortSignal): Promise<void> {
+  const waitMs = error instanceof Error && 'waitMs' in error ? Number(error.waitMs) : 0;
+  if (!isPassing(error) || waitMs > longestWaitMs) throw error;
+  // A timer may fire a millisecond before the wall clock has reached its time.
+  await sleep(waitMs > 0 ? waitMs + pauseMs : pauseMs, undefined, { signal });
 }
 
 /** Whether the error is temporary: a network failure of git or of a forge. */

@@ -1,4 +1,5 @@
 import type { ProcessContext } from '../base/process-context.ts';
+import { every, spawn } from '../base/supervisor.ts';
 import { openFailures } from '../facts/follow-ups.ts';
 import type { TaskJson } from '../facts/task-json.ts';
 import { GitHub } from '../github/api/github.ts';
@@ -10,6 +11,7 @@ import type { View } from '../peer/core/view.ts';
 import type { PeerService } from '../peer/service.ts';
 import { type TaskKey, type WallMs, wallMs } from '../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../protocol/values/task-key.ts';
+import { supervisedClock } from './watching/start-watching.ts';
 
 /**
  * How often to check all comments. This repeats failed updates, and finds changes from when another PC was responsible.
@@ -18,13 +20,7 @@ const everyMs = 30_000;
 /** After a cut or a restart, another PC may still be writing a comment for so long. */
 const lastWordsMs = 10_000;
 
-const clock = {
-  now: () => wallMs(Date.now()),
-  after: (ms: number, run: () => Promise<void>) => {
-    const timer = setTimeout(() => void run(), ms);
-    return () => clearTimeout(timer);
-  },
-};
+const name = 'updating comments on GitHub';
 
 /**
  * Keeps the comments on issues up to date, in the repositories that this PC polls. `freeAt` says when the mesh may use
@@ -32,7 +28,7 @@ const clock = {
  */
 export function reportProgress({ env }: ProcessContext, service: PeerService, freeAt: () => WallMs): () => void {
   const github = new GitHub(gitHubSettings(env));
-  const comments = new ProgressComments(github, clock, wallMs(service.startedAt.getTime()), freeAt);
+  const comments = new ProgressComments(github, supervisedClock(name), wallMs(service.startedAt.getTime()), freeAt);
   const report = (key: TaskKey | null): void => {
     const view = service.view();
     const ours = view.watches().filter(({ isOurs }) => isOurs);
@@ -45,7 +41,7 @@ export function reportProgress({ env }: ProcessContext, service: PeerService, fr
     }));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
-    for (const { watch } of ours) void comments.report(watch, tasks, nameOf);
+    for (const { watch } of ours) spawn(name, () => comments.report(watch, tasks, nameOf));
   };
   let recheckAt = Number.POSITIVE_INFINITY;
   const unsubscribe = service.subscribe((event) => {
@@ -55,16 +51,16 @@ export function reportProgress({ env }: ProcessContext, service: PeerService, fr
     const { source, key, repository } = service.view().task(event.task)?.task.body ?? {};
     if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) report(key);
   });
-  const timer = setInterval(() => {
+  const stop = every(name, everyMs, () => {
     if (Date.now() >= recheckAt && freeAt() <= Date.now()) {
       recheckAt = Number.POSITIVE_INFINITY;
       comments.recheck();
     }
     report(null);
-  }, everyMs);
+  });
   return () => {
     unsubscribe();
-    clearInterval(timer);
+    stop();
     comments.close();
   };
 }

@@ -1,5 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
+import type { Fetch } from './api/proxy.ts';
 import type { GitHubSettings } from './api/settings.ts';
 import type { RepositoryName } from './logins/login.ts';
 
@@ -22,14 +23,14 @@ const textSchema = z.object({ body_html: z.string().nullish() });
 /** Loads a picture of an issue or pull request. Null if that is not possible, or if it is too large. */
 export async function loadPicture(
   octokit: Octokit,
-  { serverUrl }: GitHubSettings,
+  { serverUrl, fetch }: GitHubSettings,
   repository: RepositoryName,
   { id, issue }: { readonly id: string; readonly issue: number },
 ): Promise<Picture | null> {
   const plain = `${serverUrl}/user-attachments/assets/${id}`;
   const signed = await signedAddress(octokit, repository, issue, id).catch(() => null);
   const address = signed !== null && isFromGitHub(signed, serverUrl) ? signed : plain;
-  const bytes = await download(address, mostPictureBytes);
+  const bytes = await download(fetch, address, mostPictureBytes);
   const beginning = Buffer.from(bytes?.subarray(0, 12) ?? []).toString('latin1');
   const [type] = Object.entries(beginnings).find(([, pattern]) => pattern.test(beginning)) ?? [];
   return bytes === null || type === undefined ? null : { bytes, type };
@@ -40,17 +41,22 @@ export async function loadPicture(
  * only if the repository is private: elsewhere, strangers could name a file that only this login may read.
  */
 export async function loadFile(
-  { serverUrl, login }: GitHubSettings,
+  { serverUrl, login, fetch }: GitHubSettings,
   repository: RepositoryName & { readonly isPrivate: boolean },
   address: string,
 ): Promise<Uint8Array | null> {
   if (!address.startsWith(`${serverUrl}/`)) return null;
   const token = repository.isPrivate ? await login.token(repository) : null;
-  return download(address, mostFileBytes, token);
+  return download(fetch, address, mostFileBytes, token);
 }
 
 /** Null if there is no such file, or if it is too large. `fetch` sends the token to no other server. */
-async function download(address: string, mostBytes: number, token: string | null = null): Promise<Uint8Array | null> {
+async function download(
+  fetch: Fetch,
+  address: string,
+  mostBytes: number,
+  token: string | null = null,
+): Promise<Uint8Array | null> {
   try {
     const headers = token === null ? {} : { authorization: `Bearer ${token}` };
     const answer = await fetch(address, { headers, signal: AbortSignal.timeout(loadMs) });
@@ -79,15 +85,20 @@ async function signedAddress(
   issue_number: number,
   id: string,
 ): Promise<string | null> {
-  const asked = { owner, repo, issue_number, mediaType: { format: 'full' } };
-  const { issues } = octokit.rest;
-  const texts = [
-    (await issues.get(asked)).data,
-    ...(await octokit.paginate(issues.listComments, { ...asked, per_page: 100 })),
+  const where = { owner, repo, mediaType: { format: 'full' }, per_page: 100 };
+  const { issues, pulls } = octokit.rest;
+  const places = [
+    async () => [(await issues.get({ owner, repo, issue_number, mediaType: where.mediaType })).data],
+    () => octokit.paginate(issues.listComments, { ...where, issue_number }),
+    () => octokit.paginate(pulls.listReviewComments, { ...where, pull_number: issue_number }),
+    () => octokit.paginate(pulls.listReviews, { ...where, pull_number: issue_number }),
   ];
-  const html = texts.map((one) => textSchema.safeParse(one).data?.body_html ?? '').join('\n');
-  const [, address = ''] = new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html) ?? [];
-  return address.replaceAll('&amp;', '&') || null;
+  for (const texts of places) {
+    const html = (await texts()).map((one) => textSchema.safeParse(one).data?.body_html ?? '').join('\n');
+    const [, address] = new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html) ?? [];
+    if (address !== undefined) return address.replaceAll('&amp;', '&');
+  }
+  return null;
 }
 
 const isFromGitHub = (address: string, serverUrl: string): boolean =>

@@ -140,7 +140,7 @@ interface Started {
  * access has read and approved.
  */
 async function requireUnchanged({ octokit, repository, number, trigger, writers }: Started): Promise<void> {
-  const { editsSince } = await import('./api/edits.ts');
+  const { editsSince } = await import('./edits.ts');
   for (const { by } of await editsSince(octokit, repository, number, trigger.at)) {
     if (await writers.has(by)) continue;
     const what = `${by ?? 'somebody'}, who has no write access, changed ${repository.owner}/${repository.name}#${number} after work on it was requested`;

@@ -73,8 +73,9 @@ async function textOf(what: string, place: Place, asking: Asking): Promise<strin
 async function subIssues(number: number, { octokit, repository }: Asking): Promise<string | null> {
   const { owner, name: repo } = repository;
   const route = 'GET /repos/{owner}/{repo}/issues/{issue_number}/sub_issues';
-  const { data } = await octokit.request(route, { owner, repo, issue_number: number, per_page: 100 });
-  const parts = parsed(z.array(subIssueSchema), data).map((one) => ({
+  // Enterprise Server 3.18 counts sub-issues, but does not list them.
+  const answer = await unlessHidden(octokit.request(route, { owner, repo, issue_number: number, per_page: 100 }));
+  const parts = parsed(z.array(subIssueSchema), answer?.data ?? []).map((one) => ({
     ...one,
     home: placeIn(one.url)?.home ?? repository,
   }));

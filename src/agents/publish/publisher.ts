@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { isPassing, retrying } from '../../base/retry.ts';
+import { pauseAfter, retrying } from '../../base/retry.ts';
 import type { Checks } from '../../git/commit/commit.ts';
 import { type Changes, repliesTo, splitReplies } from '../../github/text/replies.ts';
 import { isVerified, verdictOf } from '../../project/verify/verdict.ts';
@@ -114,9 +113,9 @@ export class Publisher {
         moves += 1;
       } catch (error) {
         const pauseMs = backoffMs[failures];
-        if (!isPassing(error) || pauseMs === undefined) throw error;
+        if (pauseMs === undefined) throw error;
         failures += 1;
-        await sleep(pauseMs, undefined, { signal });
+        await pauseAfter(error, pauseMs, signal);
       }
     }
     return failed(`the branch \`${this.#branch}\` moved with every push`, null);

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import { parseAs } from '../../base/parse-json.ts';
+import { spawn } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
 import { readIfThere, writeAtomically } from '../../peer/home/files.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -42,7 +43,7 @@ export async function keepEndedPulls(
   const unsubscribe = service.subscribe((event) => {
     if (event.type !== 'task' || (service.view().task(event.task)?.pull?.state ?? 'open') === 'open') return;
     clearTimeout(timer);
-    timer = setTimeout(() => void save(), saveAfterMs);
+    timer = setTimeout(() => spawn('saving ended pull requests', save), saveAfterMs);
   });
   return () => {
     unsubscribe();

@@ -1,5 +1,6 @@
 import type { Catalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { every, spawn } from '../../base/supervisor.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { createOctokit } from '../../github/api/github-http.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
@@ -22,11 +23,11 @@ import { tellBranches } from './folder-branches.ts';
 import { tellUnwatched } from './unwatched-pulls.ts';
 import { type Submitted, WatchedIssues } from './watched-issues.ts';
 
-/** `onError` gets the errors of timers, because no caller waits for them. */
-const realClock = (onError: (error: Error) => void): Clock => ({
+/** Nobody waits for a timer, so the supervisor reports its errors under this name. */
+export const supervisedClock = (name: string): Clock => ({
   now: () => wallMs(Date.now()),
   after: (ms, run) => {
-    const timer = setTimeout(() => void run().catch(onError), ms);
+    const timer = setTimeout(() => spawn(name, run), ms);
     return () => clearTimeout(timer);
   },
 });
@@ -52,8 +53,7 @@ export function startWatching(
   log: Log,
 ): RunningWatcher {
   const settings = gitHubSettings(context.env);
-  const onError = ({ message }: Error): void => log('error', 'watch', { reason: message });
-  const clock = realClock(onError);
+  const clock = supervisedClock('watching repositories');
   const issues = new WatchedIssues(context, service, catalogue, log);
   const clientIfLoggedIn = (): WatchClient | null =>
     settings.login.isThere ? new WatchClient(settings, clock.now) : null;
@@ -90,11 +90,11 @@ export function startWatching(
     await tellUnwatched(service, issues, client.pulls, clock.now);
   };
   const looks = [
-    lookRegularly(clock, branchesMs, () => tellBranches(service, clock.now())),
-    lookRegularly(clock, unwatchedMs, lookAtPulls),
+    lookRegularly('looking at branches in folders', branchesMs, () => tellBranches(service, clock.now())),
+    lookRegularly('looking at pull requests', unwatchedMs, lookAtPulls),
   ];
   return {
-    deliver: (delivery) => void watcher.deliver(delivery).catch(onError),
+    deliver: (delivery) => spawn('handling a webhook', () => watcher.deliver(delivery)),
     close: () => {
       unsubscribe();
       for (const stop of looks) stop();
@@ -139,24 +139,15 @@ export function startWatching(
   };
 }
 
-/** Returns a function that ends it. */
-function lookRegularly(clock: Clock, everyMs: number, look: () => Promise<void>): () => void {
-  let isOver = false;
-  const turn = async (): Promise<void> => {
-    try {
-      await look();
-    } catch (error) {
+/** Looks now, and then regularly. Returns a function that ends it. */
+function lookRegularly(name: string, everyMs: number, look: () => Promise<void>): () => void {
+  const turn = (): Promise<void> =>
+    look().catch((error: unknown) => {
       // If GitHub does not answer, the next turn comes soon.
       if (!(error instanceof ForgeError)) throw error;
-    } finally {
-      if (!isOver) cancel = clock.after(everyMs, turn);
-    }
-  };
-  let cancel = clock.after(0, turn);
-  return () => {
-    isOver = true;
-    cancel();
-  };
+    });
+  spawn(name, turn);
+  return every(name, everyMs, turn);
 }
 
 const noLogin =

@@ -5,9 +5,13 @@ import { addressVariables, ForgeError, type ForgeErrorCode } from './errors.ts';
 export function parsed<T>(schema: z.ZodType<T>, data: unknown): T {
   const result = schema.safeParse(data);
   if (result.success) return result.data;
-  // The answer may come from the login page of a public network, for example in a hotel.
+  throw notFromGitHub(result.error);
+}
+
+/** The answer may come from the login page of a public network, for example in a hotel, or it was cut off. */
+export function notFromGitHub(cause?: unknown): ForgeError {
   const fix = `check the network, and ${addressVariables} if it is set`;
-  throw new ForgeError('network', 'something else answers in place of GitHub', fix, null, { cause: result.error });
+  return new ForgeError('network', 'something else answers in place of GitHub', fix, null, { cause });
 }
 
 export const unlessMissing = <T>(asked: Promise<T>): Promise<T | null> => unless(['not-found'], asked);

@@ -19,9 +19,18 @@ export class ForgeError extends Error {
   readonly fix: string;
   /** The HTTP status; null if the forge did not answer. */
   readonly status: number | null;
+  /** How long GitHub forbids another try. */
+  readonly waitMs: number;
 
-  constructor(code: ForgeErrorCode, what: string, fix: string, status: number | null, options?: ErrorOptions) {
+  constructor(
+    code: ForgeErrorCode,
+    what: string,
+    fix: string,
+    status: number | null,
+    { waitMs = 0, ...options }: ErrorOptions & { readonly waitMs?: number } = {},
+  ) {
     super(`${what}: ${fix}`, options);
+    this.waitMs = waitMs;
     this.code = code;
     this.fix = fix;
     this.status = status;

@@ -4,7 +4,9 @@ import { z } from 'zod';
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { type GitHubLogin, noteUse, type RepositoryName } from '../logins/login.ts';
+import { notFromGitHub } from './answers.ts';
 import { addressVariables, ForgeError } from './errors.ts';
+import { quotasOf } from './quota.ts';
 import type { GitHubSettings } from './settings.ts';
 
 const RequestTimeoutMs = 15_000;
@@ -12,6 +14,8 @@ const RequestTimeoutMs = 15_000;
 const DefaultPausesMs: readonly number[] = [300, 1_500];
 /** The longest rate limit to wait for. If it lasts longer, the person is told. */
 const MaxWaitMs = 10_000;
+/** If GitHub does not say how long to wait, its documentation asks for at least a minute. */
+const DefaultLimitMs = 60_000;
 
 /** How long to wait for GitHub, and how often to try again. */
 export interface Patience {
@@ -19,15 +23,17 @@ export interface Patience {
   readonly pausesMs?: readonly number[] | undefined;
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
+  readonly now?: () => number;
 }
 
 /** Creates an Octokit whose requests time out, are repeated if that is safe, and fail only with a ForgeError. */
 export function createOctokit(settings: GitHubSettings, patience: Patience = {}): Octokit {
-  const { pausesMs = DefaultPausesMs, signal } = patience;
+  const { pausesMs = DefaultPausesMs, signal, now = Date.now } = patience;
+  const quotas = quotasOf(settings.login);
   const octokit = new Octokit({
     baseUrl: settings.apiUrl,
     userAgent: 'issue-mesh',
-    request: { fetch: fetchWithin(signal) },
+    request: { fetch: fetchWithin(settings, signal) },
     log: { debug: silent, info: silent, warn: silent, error: silent },
   });
   /** By id: GitHub's links to the other pages of a list name the repository only by that. */
@@ -40,19 +46,23 @@ export function createOctokit(settings: GitHubSettings, patience: Patience = {})
       if (token !== null) options.headers.authorization = `Bearer ${token}`;
     }
     if (isWrite(options)) hideSecrets(options);
-    for (const pauseMs of pausesMs) {
+    const quota = isGraphql(options.url) ? quotas.graphql : quotas.rest;
+    if (quota.blockedUntil > now()) throw rateLimited(settings, null, quota.blockedUntil - now());
+    for (let tries = 0; ; tries += 1) {
       try {
-        return await request(options);
+        const answer = await request(options);
+        quota.note(answer.headers);
+        if (!isUsable(options, answer.data)) throw notFromGitHub();
+        return answer;
       } catch (error) {
-        const waitMs = waitBeforeRepeat(error, isWrite(options), pauseMs);
-        if (waitMs === null) throw forgeError(error, options, settings);
+        if (isHttpFailure(error)) quota.note(error.response?.headers);
+        const failure = forgeError(error, options, settings, now());
+        if (failure instanceof ForgeError && failure.waitMs > 0) quota.blockedUntil = now() + failure.waitMs;
+        const pauseMs = pausesMs[tries];
+        const waitMs = pauseMs === undefined ? null : waitBeforeRepeat(error, isWrite(options), pauseMs, now());
+        if (waitMs === null) throw failure;
         await sleep(waitMs);
       }
-    }
-    try {
-      return await request(options);
-    } catch (error) {
-      throw forgeError(error, options, settings);
     }
   });
   // These see the outcome of the wrapper above, because they are registered after it.
@@ -72,7 +82,13 @@ const silent = (): void => {};
 
 /** GraphQL counts as reading: its mutations switch something on, which may safely be repeated. */
 const isWrite = ({ method, url }: { readonly method: string; readonly url: string }): boolean =>
-  method !== 'GET' && !url.endsWith('/graphql');
+  method !== 'GET' && !isGraphql(url);
+
+const isGraphql = (url: string): boolean => url.endsWith('/graphql');
+
+/** Except for logs, GitHub answers every read with an object or a list. Octokit returns broken JSON as text. */
+const isUsable = (options: { readonly method: string; readonly url: string }, data: unknown): boolean =>
+  options.url.endsWith('/logs') || (isWrite(options) && data === '') || (typeof data === 'object' && data !== null);
 
 /** GitHub shows what it is told to everybody who can read the repository. */
 function hideSecrets(options: { readonly headers: unknown; readonly url: string; readonly request?: unknown }): void {
@@ -81,7 +97,7 @@ function hideSecrets(options: { readonly headers: unknown; readonly url: string;
 }
 
 const fetchWithin =
-  (signal: AbortSignal | undefined) =>
+  ({ fetch }: GitHubSettings, signal: AbortSignal | undefined) =>
   (url: string, init: RequestInit): Promise<Response> => {
     const timeout = AbortSignal.timeout(RequestTimeoutMs);
     return fetch(url, { ...init, signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]) });
@@ -103,10 +119,10 @@ const isHttpFailure = (error: unknown): error is HttpFailure =>
  * How long to wait before the request is repeated; null if it is not. Failed writes are not repeated, because GitHub
  * may have carried them out.
  */
-function waitBeforeRepeat(error: unknown, isWriting: boolean, pauseMs: number): number | null {
+function waitBeforeRepeat(error: unknown, isWriting: boolean, pauseMs: number, nowMs: number): number | null {
   if (!isHttpFailure(error)) return null;
   if (isRateLimit(error)) {
-    const waitMs = rateLimitMs(error);
+    const waitMs = rateLimitMs(error, nowMs);
     return waitMs !== null && waitMs <= MaxWaitMs ? Math.max(waitMs, pauseMs) : null;
   }
   return !isWriting && (error.response === undefined || error.status >= 500) ? pauseMs : null;
@@ -127,7 +143,8 @@ const isRateLimit = (failure: HttpFailure): boolean =>
   (failure.status === 403 &&
     (header(failure, 'retry-after') !== null ||
       header(failure, 'x-ratelimit-remaining') === '0' ||
-      documentationOf(failure).includes('rate-limit')));
+      documentationOf(failure).includes('rate-limit') ||
+      failure.message.includes('secondary rate limit')));
 
 function documentationOf({ response }: HttpFailure): string {
   const { documentation_url: url } = z.object({ documentation_url: z.string() }).safeParse(response?.data).data ?? {};
@@ -135,13 +152,13 @@ function documentationOf({ response }: HttpFailure): string {
 }
 
 /** Time until the rate limit ends; null if GitHub does not say. */
-function rateLimitMs(failure: HttpFailure): number | null {
+function rateLimitMs(failure: HttpFailure, nowMs: number): number | null {
   const retryAfterS = Number(header(failure, 'retry-after') ?? Number.NaN);
   if (Number.isFinite(retryAfterS)) return retryAfterS * 1_000;
   // The other limits, such as that for new content, do not end with the quota.
   if (header(failure, 'x-ratelimit-remaining') !== '0') return null;
   const resetS = Number(header(failure, 'x-ratelimit-reset') ?? Number.NaN);
-  return Number.isFinite(resetS) ? Math.max(0, resetS * 1_000 - Date.now()) : null;
+  return Number.isFinite(resetS) ? Math.max(0, resetS * 1_000 - nowMs) : null;
 }
 
 const nameSchema = z.object({ owner: z.string(), name: z.string() });
@@ -181,6 +198,7 @@ function forgeError(
   error: unknown,
   options: { readonly method: string; readonly url: string },
   settings: GitHubSettings,
+  nowMs: number,
 ): unknown {
   if (!isHttpFailure(error)) return error;
   const repository = repositoryIn({ ...options });
@@ -190,8 +208,7 @@ function forgeError(
   const of = (code: ForgeError['code'], what: string, fix: string): ForgeError =>
     new ForgeError(code, what, fix, error.response === undefined ? null : status, { cause: error });
   if (error.response === undefined || status >= 500) return unreachable(error, settings);
-  if (isRateLimit(error))
-    return of('rate-limited', `GitHub's rate limit is used up (${status})`, laterFix(error, settings));
+  if (isRateLimit(error)) return rateLimited(settings, status, rateLimitMs(error, nowMs));
   switch (status) {
     case 401:
       return of('unauthorized', 'GitHub refused the token (401)', settings.login.renewal);
@@ -200,7 +217,7 @@ function forgeError(
       return of(
         'forbidden',
         `GitHub forbids ${isWriting ? 'writing to' : 'reading'} ${subject} (${said(error)})`,
-        rightsFix(settings, isWriting),
+        signOnFix(error) ?? rightsFix(settings, isWriting),
       );
     case 404:
     case 410:
@@ -230,10 +247,18 @@ function unreachable(error: HttpFailure, { apiUrl }: GitHubSettings): ForgeError
   return new ForgeError('network', what, fix, hasAnswer ? error.status : null, { cause: error });
 }
 
-function laterFix(error: HttpFailure, { login }: GitHubSettings): string {
-  if (!login.isThere) return 'set GITHUB_TOKEN, which allows many more requests';
-  const waitMs = rateLimitMs(error);
-  return waitMs === null ? 'try again in a few minutes' : `try again in ${Math.ceil(waitMs / 60_000)} min`;
+/** `waitMs` is null if GitHub does not say how long the limit lasts. */
+function rateLimited({ login }: GitHubSettings, status: number | null, waitMs: number | null): ForgeError {
+  const later = waitMs === null ? 'try again in a few minutes' : `try again in ${Math.ceil(waitMs / 60_000)} min`;
+  const fix = login.isThere ? later : 'set GITHUB_TOKEN, which allows many more requests';
+  const what = `GitHub's rate limit is used up${status === null ? '' : ` (${status})`}`;
+  return new ForgeError('rate-limited', what, fix, status, { waitMs: waitMs ?? DefaultLimitMs });
+}
+
+/** An organization with single sign-on names the page where a person authorizes the token. */
+function signOnFix(error: HttpFailure): string | null {
+  const [, url] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(header(error, 'x-github-sso') ?? '') ?? [];
+  return url === undefined ? null : `authorize the token for the organization at ${url}`;
 }
 
 const rightsFix = ({ login }: GitHubSettings, isWrite: boolean): string =>

@@ -1,6 +1,7 @@
 import { AppLogin } from '../logins/app-login.ts';
 import { GhLogin } from '../logins/gh-login.ts';
 import { type GitHubLogin, TokenLogin } from '../logins/login.ts';
+import { type Fetch, fetchFor } from './proxy.ts';
 
 /** Which GitHub to use, and with which login. */
 export interface GitHubSettings {
@@ -8,6 +9,8 @@ export interface GitHubSettings {
   readonly apiUrl: string;
   readonly serverUrl: string;
   readonly login: GitHubLogin;
+  /** For every request to GitHub, so that it goes through the company's proxy. */
+  readonly fetch: Fetch;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -41,11 +44,12 @@ function settingsIn(env: Environment): GitHubSettings {
   const apiUrl = env.GITHUB_API_URL || apiOf(serverUrl);
   const { GITHUB_APP_ID: appId = '', GITHUB_APP_PRIVATE_KEY_FILE: keyFile = '' } = env;
   const variable = tokenVariables.find((name) => env[name]);
+  const fetch = fetchFor(env);
   const login =
     appId !== '' || keyFile !== ''
-      ? new AppLogin({ apiUrl, serverUrl, appId, keyFile })
+      ? new AppLogin({ apiUrl, serverUrl, fetch, appId, keyFile })
       : variable !== undefined
         ? new TokenLogin(env[variable] ?? '', variable)
         : new GhLogin(env, serverUrl);
-  return { apiUrl, serverUrl, login };
+  return { apiUrl, serverUrl, login, fetch };
 }

@@ -2,9 +2,11 @@ import type { Octokit } from '@octokit/rest';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { ForgeError } from './errors.ts';
 
+type Answer = Awaited<ReturnType<Octokit['request']>>;
+
 interface Kept {
   readonly etag: string;
-  readonly answer: unknown;
+  readonly answer: Answer;
 }
 
 /** Enough for 300 open pull requests, with six answers each. With too few, every poll would read all of them again. */
@@ -21,15 +23,24 @@ export function keepAnswers(octokit: Octokit): void {
     try {
       const answer = await request(options);
       const { etag } = answer.headers;
-      // Text is a log, or what has arrived of other data before the connection broke.
-      const isWhole = typeof answer.data !== 'string';
-      if (etag !== undefined && isWhole) keepNewest(kept, url, { etag, answer: structuredClone(answer) }, mostKept);
+      // A log may have many megabytes.
+      const isSmall = typeof answer.data !== 'string';
+      if (etag !== undefined && isSmall) keepNewest(kept, url, { etag, answer: structuredClone(answer) }, mostKept);
       return answer;
     } catch (error) {
       if (known === undefined || !(error instanceof ForgeError && error.status === 304)) throw error;
       keepNewest(kept, url, known, mostKept);
       // Octokit changes the answer when it joins pages.
-      return structuredClone(known.answer) as Awaited<ReturnType<typeof request>>;
+      return withNextPage(structuredClone(known.answer), new URL(url));
     }
   });
+}
+
+/** An ETag covers only the body. A full last page keeps it when another page begins, so that one is always asked for. */
+function withNextPage(answer: Answer, url: URL): Answer {
+  const { data, headers } = answer;
+  const isFull = Array.isArray(data) && data.length === Number(url.searchParams.get('per_page'));
+  if (!isFull || headers.link?.includes('rel="next"')) return answer;
+  url.searchParams.set('page', `${Number(url.searchParams.get('page') ?? 1) + 1}`);
+  return { ...answer, headers: { ...headers, link: `<${url.href}>; rel="next"` } };
 }

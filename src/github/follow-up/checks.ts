@@ -90,6 +90,8 @@ const jobSchema = z.object({
   steps: z.array(stepSchema).optional(),
 });
 
+const refSchema = z.object({ object: z.object({ sha: z.string() }) });
+
 const annotationSchema = z.object({ path: z.string(), start_line: z.int(), message: z.string().nullish() });
 
 interface Where {
@@ -129,7 +131,7 @@ export class CheckClient {
   /** Empty if there is no such branch any more. */
   async ofBranch(where: Where, branch: string): Promise<readonly Check[]> {
     const found = await unlessHidden(this.#octokit.rest.git.getRef({ ...where, ref: `heads/${branch}` }));
-    return found === null ? [] : this.of(where, found.data.object.sha);
+    return found === null ? [] : this.of(where, parsed(refSchema, found.data).object.sha);
   }
 
   /** What went wrong in these checks, as far as GitHub tells. */

@@ -182,7 +182,7 @@ export class PullClient {
     if (state !== 'open') return state;
     const { head, base } = pull;
     const fork = forkOf(pull);
-    const reviews = await this.#octokit.paginate(pulls.listReviews, about);
+    const reviews = parsed(z.array(verdictSchema.loose()), await this.#octokit.paginate(pulls.listReviews, about));
     const issues = new IssueClient(this.#octokit, { owner, name });
     const openedAt = pull.created_at ?? 0;
     const during = (issue === null ? [] : await issues.comments(issue.number)).filter(({ created_at }) => {
@@ -218,7 +218,7 @@ export class PullClient {
       askedReviewers: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
       comments: parsed(z.array(commentSchema), await this.#octokit.paginate(pulls.listReviewComments, about)),
       reviews: [...parsed(z.array(reviewSchema), askingIn(reviews)), ...requests],
-      decision: decisionIn(parsed(z.array(verdictSchema), reviews)),
+      decision: decisionIn(reviews),
       checks: await this.checks.of({ owner, repo: name }, head.sha),
     };
   }
@@ -239,7 +239,7 @@ export class PullClient {
 
   async wasOpen({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<boolean> {
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo: name, pull_number: number });
-    return data.closed_at === null || Date.parse(data.closed_at) > at;
+    return (parsed(pullSchema, data).closed_at ?? Number.POSITIVE_INFINITY) > at;
   }
 
   /** Writes a comment on the pull request, unless it has one with this marker. */

@@ -5,11 +5,13 @@ import type { Octokit } from '@octokit/rest';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { readText } from '../../base/typed/text-file.ts';
 import { ForgeError } from '../api/errors.ts';
+import type { Fetch } from '../api/proxy.ts';
 import type { GitHubLogin, RepositoryName } from './login.ts';
 
 export interface AppSettings {
   readonly apiUrl: string;
   readonly serverUrl: string;
+  readonly fetch: Fetch;
   /** The values of GITHUB_APP_ID and GITHUB_APP_PRIVATE_KEY_FILE; empty if unset. */
   readonly appId: string;
   readonly keyFile: string;

@@ -1,5 +1,6 @@
 import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { spawn } from '../../base/supervisor.ts';
 import type { GitHubLogin } from './login.ts';
 
 /** How long to remember the token. While the peer runs, a person may log in, log out or switch accounts. */
@@ -21,7 +22,7 @@ export class GhLogin implements GitHubLogin {
 
   /** Asks again in the background if the last answer is old. */
   get isThere(): boolean {
-    void this.token();
+    spawn('asking gh for its login', () => this.token());
     return this.#isThere;
   }
 

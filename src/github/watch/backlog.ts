@@ -2,6 +2,7 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
+import { parsed } from '../api/answers.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { permissionOf } from '../api/writers.ts';
 import { refusalOf } from '../who-may-start.ts';
@@ -33,7 +34,7 @@ export async function backlogOf(octokit: Octokit, watch: Watch): Promise<readonl
 export async function labelledIssues(octokit: Octokit, watch: Watch): Promise<readonly number[]> {
   const name = { owner: watch.owner, repo: watch.name };
   const query = { ...name, labels: watch.label, state: 'open', direction: 'asc', per_page: 100 } as const;
-  const found = z.array(issueSchema).parse(await octokit.paginate(octokit.rest.issues.listForRepo, query));
+  const found = parsed(z.array(issueSchema), await octokit.paginate(octokit.rest.issues.listForRepo, query));
   return found.flatMap(({ number, pull_request }) => (pull_request == null ? [number] : []));
 }
 

@@ -1,5 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
+import { localTime } from '../../base/console-text.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { parsed, unlessMissing } from '../api/answers.ts';
@@ -7,6 +8,7 @@ import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { createOctokit } from '../api/github-http.ts';
 import { IssueClient } from '../api/issue-client.ts';
+import { type Quota, quotasOf, type RateLimit } from '../api/quota.ts';
 import type { GitHubSettings } from '../api/settings.ts';
 import { keepAnswers } from '../api/unchanged.ts';
 import { type Permission, permissionOf, requireWriteAccess } from '../api/writers.ts';
@@ -17,7 +19,6 @@ import { eventsOf } from './backlog.ts';
 import { type Comment, commentSchema, type IssueEvent, type ListedEvent, listedEventSchema } from './events.ts';
 import type { Page, Source } from './feed.ts';
 import { homeOf, isSolved } from './presence.ts';
-import { Quota, type RateLimit } from './rate-limit.ts';
 
 const pageSize = 100;
 
@@ -29,7 +30,7 @@ export type FoundRepository = RepositoryName & { readonly id: number };
 /** The requests that watching repositories needs. All throw ForgeError. */
 export class WatchClient {
   readonly #octokit: Octokit;
-  readonly #quota = new Quota();
+  readonly #quota: Quota;
   readonly #now: () => WallMs;
   /** These share the rate limit of this client. */
   readonly pulls: PullClient;
@@ -37,28 +38,32 @@ export class WatchClient {
 
   constructor(settings: GitHubSettings, now: () => WallMs, signal?: AbortSignal) {
     this.#now = now;
+    this.#quota = quotasOf(settings.login).rest;
     // Failed requests are not repeated, because the next poll comes soon.
-    this.#octokit = createOctokit(settings, { pausesMs: [], signal });
+    this.#octokit = createOctokit(settings, { pausesMs: [], signal, now });
     this.pulls = new PullClient(this.#octokit, now);
     this.blocked = new BlockedClient(this.#octokit, now);
-    this.#octokit.hook.wrap('request', async (request, options) => {
-      if (this.freeAt() > now()) throw quotaLow(this.freeAt());
-      try {
-        const response = await request(options);
-        this.#quota.note(response.headers);
-        return response;
-      } catch (error) {
-        const headers = headersOf(error);
-        this.#quota.note(headers);
-        if (error instanceof ForgeError && error.code === 'rate-limited') this.#quota.noteRefusal(headers, now());
-        throw error;
-      }
-    });
+    this.#octokit.hook.before('request', () => this.requireQuota());
     keepAnswers(this.#octokit);
   }
 
   get rateLimit(): RateLimit | null {
     return this.#quota.known;
+  }
+
+  /** @throws ForgeError while the mesh may not poll. */
+  requireQuota(): void {
+    const now = this.#now();
+    const until = this.#quota.freeAt(now);
+    if (until <= now) return;
+    const isBlocked = this.#quota.blockedUntil >= until;
+    const what = isBlocked ? "GitHub's rate limit is used up" : 'the rest of the GitHub rate limit is reserved for you';
+    throw new ForgeError(
+      'rate-limited',
+      what,
+      `watching continues at ${localTime(new Date(until).toISOString())}`,
+      null,
+    );
   }
 
   /** When the next request may be sent. */
@@ -174,16 +179,3 @@ async function pageOf<Item>(schema: z.ZodType<Item>, asked: Promise<Answer>): Pr
     throw error;
   }
 }
-
-function headersOf(error: unknown): Readonly<Record<string, string | undefined>> {
-  const cause = z.object({ response: z.object({ headers: z.record(z.string(), z.any()) }) });
-  return error instanceof ForgeError ? (cause.safeParse(error.cause).data?.response.headers ?? {}) : {};
-}
-
-const quotaLow = (until: WallMs): ForgeError =>
-  new ForgeError(
-    'rate-limited',
-    'the rest of the GitHub rate limit is reserved for you',
-    `watching continues at ${new Date(until).toISOString()}`,
-    null,
-  );

@@ -2,9 +2,9 @@ import { messageOf } from '../../base/exit.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
+import type { RateLimit } from '../api/quota.ts';
 import type { WatchClient } from './client.ts';
 import type { Delivery } from './events.ts';
-import type { RateLimit } from './rate-limit.ts';
 import { type Mesh, type Refusal, RepositoryWatcher, type Tell } from './repository-watcher.ts';
 
 export const pollMs = 30_000;

@@ -7,9 +7,14 @@ export interface Wording {
   readonly isPlain: boolean;
 }
 
-/** Also with other endings, in other languages, and with the usual mistakes. */
-const stop =
-  /^(?:stop|stpo|sotp|canc|cansel|canel|abor|annul|arret|abbrech|стоп|отмен|останов|停止|取消|中止|キャンセル)|^(?:halt|quit|kill|terminate|para|parar|pare|basta|やめ)$/;
+/** Whole words, also in other languages and with the usual mistakes. `AbortError` and `stopwatch` are not commands. */
+const stop = new RegExp(
+  `^(?:${[
+    'stop+(?:s|e|ed|en|ez|ing)?|stpo|sotp|can[cs]?el+(?:s|ed|ing|a|ar|e)?|cancle|cancl|canc|abor|abort(?:s|ed|ing|a|ar)?',
+    'halt|quit|kill|terminate|annul+(?:a|e|er|ez)?|arret(?:e|er|ez)?|abbrech(?:e|en)?|para|parar|pare|basta',
+    'стоп|отмен(?:а|и|ите|ить)|останов(?:и|ись|ите|ить)|停止|取消|中止|キャンセル|やめ',
+  ].join('|')})$`,
+);
 /** How people begin other remarks and questions to somebody who works for them. */
 const remark =
   /^(?:no|not|never|dont|wait|hold|pause|enough|forget|ignore|undo|thanks?|hor|deja|leave|skip|what|why|when|where|who|how)$/;

@@ -1,3 +1,7 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { createForgeFor } from '../../../src/agents/forge/select.ts';
 import { isPassing } from '../../../src/base/retry.ts';
@@ -81,12 +85,52 @@ describe('a rate limit', () => {
     expect(count(setup, 'repos/get')).toBe(1);
   });
 
+  test('keeps every client of the login from asking before it ends', async () => {
+    await using setup = await Setup.start();
+    const settings = gitHubSettings(setup.env());
+    let nowMs = 0;
+    const read = () => new GitHub(settings, { now: () => nowMs }).repository(name);
+    setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'retry-after': '60' } });
+    await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 60_000 });
+    nowMs = 59_000;
+    await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 1_000 });
+    expect(count(setup, 'repos/get')).toBe(1);
+    nowMs = 60_000;
+    expect(await read()).toMatchObject({ default_branch: 'main' });
+  });
+
   test('without a token suggests to set one, which allows more requests', async () => {
     await using setup = await Setup.start();
     const headers = { 'x-ratelimit-remaining': '0' };
     setup.github.plan('repos/get', { type: 'answer', status: 403, headers });
     await expect(setup.api(null).repository(name)).rejects.toThrow(/: set GITHUB_TOKEN, which allows many more/);
   });
+});
+
+test('a token that single sign-on has not authorized is reported with the link that does it', async () => {
+  await using setup = await Setup.start();
+  const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
+  setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'x-github-sso': `required; url=${url}` } });
+  await expect(setup.api().repository(name)).rejects.toThrow(`authorize the token for the organization at ${url}`);
+});
+
+test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {
+  await using setup = await Setup.start();
+  const tunnels: Duplex[] = [];
+  await using proxy = createServer().on('connect', ({ url }, client) => {
+    const { hostname, port } = new URL(`http://${url}`);
+    const server = connect(Number(port), hostname);
+    tunnels.push(client, server);
+    client.write('HTTP/1.1 200 OK\r\n\r\n');
+    client.pipe(server).pipe(client);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const env = { ...setup.env(), HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  await new GitHub(gitHubSettings({ ...env, NO_PROXY: '127.0.0.1' })).repository(name);
+  const direct = tunnels.length;
+  await new GitHub(gitHubSettings(env)).repository(name);
+  for (const socket of tunnels) socket.destroy();
+  expect([direct, tunnels.length]).toEqual([0, 2]);
 });
 
 describe('with a wrong GITHUB_API_URL', () => {
@@ -102,6 +146,7 @@ describe('with a wrong GITHUB_API_URL', () => {
   test.each([
     ['a web page', 'text/html', '<!doctype html>'],
     ['other JSON', 'application/json', '{"hello":"world"}'],
+    ['null', 'application/json', 'null'],
     ['broken JSON', 'application/json', '{"hello'],
   ])('an answer with %s is reported as a network error', async (_, type, body) => {
     await using server = await listenLocally(async (_request, response) => {
@@ -136,7 +181,7 @@ describe('the GitHub settings', () => {
       GH_TOKEN: 't',
       GITHUB_TOKEN: 'other',
     };
-    const { login, ...urls } = gitHubSettings(env);
+    const { login, fetch: _, ...urls } = gitHubSettings(env);
     expect(urls).toEqual({ apiUrl: 'https://ghe.test/api/v3', serverUrl: 'https://ghe.test' });
     expect(await login.token(null)).toBe('t');
     expect(login.renewal).toBe('set GH_TOKEN to a valid one');

@@ -18,6 +18,9 @@ const work = lines(`
   fix the typo in the README
   use the new client
   dark mode
+  AbortError: the upload still fails
+  Stopwatch: the seconds jump
+  CancellationToken leaks
   bump lodash
   French translation
   typo: "recieve" should be "receive"

@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import type { RepositoryName } from '../logins/login.ts';
-import { askGraphql } from './graphql.ts';
+import { askGraphql } from './api/graphql.ts';
+import type { RepositoryName } from './logins/login.ts';
 
 /** Somebody changed an issue's title or text. `by` is null if the account was deleted. */
 export interface Edit {
