@@ -61,8 +61,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   apiToken: 'The token of the [HTTP API](api.md). Whoever has it can submit tasks. Delete it to get a new one.',
   told: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',
   costs: 'What agents have cost, for a year. `peer cost` shows it.',
-  pulls:
-    'Which pull requests, and branches in folders, people have merged, closed or deleted, and which tasks they have dismissed.',
+  pulls: 'Written by older versions only: what people have merged, closed or dismissed. The store has that now.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',

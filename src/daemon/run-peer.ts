@@ -42,7 +42,7 @@ import { returnSpareHourly } from './spare.ts';
 import type { StartFlags, StartOptions } from './start-options.ts';
 import { startService } from './start-service.ts';
 import { onSignals, stopper } from './stopping.ts';
-import { keepEndedPulls } from './watching/ended-pulls.ts';
+import { recallEndedPulls } from './watching/ended-pulls.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 import { webhookPath, webhooksFor } from './watching/webhooks.ts';
 
@@ -114,7 +114,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   open.defer(keeper.endWhenRemoved(service, ended.reject));
   if (!isAlone) {
     open.defer(onSignals(context, stop, ended.reject));
-    open.defer(await keepEndedPulls(service, { path: home.pulls, log }));
+    await recallEndedPulls(service, home.pulls);
     watching = open.adopt(startWatching(context, service, offer.catalogue, log), (one) => one.close());
     open.defer(reportProgress(context, service, watching.freeAt));
     open.defer(await notifyPeople(service, { path: home.told, channels: channelsFor(options, context), log }));

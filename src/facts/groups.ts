@@ -27,10 +27,11 @@ export const needsPersonMs = 3 * 24 * 3_600_000;
 /** After this time, nobody is expected to review a pull request any more, and no PC asks GitHub about it. */
 export const followMs = 14 * 24 * 3_600_000;
 
-/** The last end of an attempt, or the submission. */
-export const changedAt = ({ attempts, createdAt }: TaskJson): string => attempts.at(-1)?.endedAt ?? createdAt;
+/** What happened last: a merge or a dismissal, the end of an attempt, or the submission. */
+export const changedAt = ({ resolution, attempts, createdAt }: TaskJson): string =>
+  resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
-/** All tasks, in groups that are not empty. */
+/** The tasks, in groups that are not empty. An issue is listed once, unless several of its pull requests are open. */
 export function grouped(tasks: Iterable<TaskJson>, nowMs: number): readonly Group[] {
   const all = [...tasks];
   const groups: Record<GroupName, TaskJson[]> = {
@@ -38,7 +39,9 @@ export function grouped(tasks: Iterable<TaskJson>, nowMs: number): readonly Grou
   };
   const isReplaced = replacedFailures(all);
   const published: TaskJson[] = [];
+  const known = new Set<string>(all.map(({ id }) => id));
   for (const task of all) {
+    if (task.status !== 'in-review' && known.has(task.retriedAs ?? task.duplicateOf ?? '')) continue;
     const group = groupOf(task, nowMs, isReplaced);
     if (group === 'published') published.push(task);
     else groups[group].push(task);
@@ -51,7 +54,7 @@ export function grouped(tasks: Iterable<TaskJson>, nowMs: number): readonly Grou
     const isSeen = pull !== null && seen.has(pull);
     // While somebody works on it, or must, there is nothing to review.
     const open = pull !== null && worked.has(pull) ? 'waiting' : 'review';
-    groups[isSeen ? 'ended' : isMerged(task) ? 'merged' : open].push(task);
+    groups[isSeen ? 'ended' : task.status === 'merged' ? 'merged' : open].push(task);
     if (pull !== null) seen.add(pull);
   }
   return Groups.flatMap((name) =>
@@ -59,31 +62,39 @@ export function grouped(tasks: Iterable<TaskJson>, nowMs: number): readonly Grou
   );
 }
 
-const isMerged = ({ result }: TaskJson): boolean =>
-  result?.branchState === 'merged' || result?.pullRequest?.state === 'merged';
-
 /** `published`: whether there is anything to do depends on other work on its pull request. */
 function groupOf(
   task: TaskJson,
   nowMs: number,
   isReplaced: (task: TaskJson) => boolean,
 ): Exclude<GroupName, 'review' | 'merged'> | 'published' {
-  if (!isEnded(task)) return waitsForPerson(task) ? 'person' : task.state === 'open' ? 'waiting' : 'working';
-  const { state, retriedAs, result } = task;
-  if (task.dismissed) return 'ended';
-  if (result?.branchState !== undefined) return result.branchState === 'merged' ? 'published' : 'ended';
-  const isFailure = state === 'failed' || result?.verified === false;
   const isRecent = nowMs - Date.parse(changedAt(task)) < needsPersonMs;
-  const isCurrent = isRecent && retriedAs === null;
-  if (isFailure && isCurrent && !isReplaced(task)) return 'person';
-  // Each round of an issue has a pull request of its own, which stays open when the issue is worked on again.
-  if (result?.pullRequest) {
-    const { state: fate, unknownSince } = result.pullRequest;
-    const isForgotten = unknownSince !== undefined && nowMs - Date.parse(unknownSince) > followMs;
-    return fate === 'closed' || isForgotten ? 'ended' : 'published';
+  const needsPerson = (): boolean => isRecent && task.retriedAs === null && !isReplaced(task);
+  switch (task.status) {
+    case 'waiting':
+      return waitsForPerson(task) ? 'person' : task.state === 'open' ? 'waiting' : 'working';
+    case 'working':
+    case 'newer':
+      return 'working';
+    case 'needs-answer':
+    case 'failed':
+      return needsPerson() ? 'person' : 'ended';
+    case 'in-review': {
+      if (task.result?.verified === false && needsPerson()) return 'person';
+      const pull = task.result?.pullRequest;
+      // Of a branch on a git server, nobody says what became of it.
+      if (pull == null) return isRecent ? 'published' : 'ended';
+      const isForgotten = pull.unknownSince !== undefined && nowMs - Date.parse(pull.unknownSince) > followMs;
+      return isForgotten ? 'ended' : 'published';
+    }
+    case 'merged':
+      return 'published';
+    case 'closed':
+    case 'cancelled':
+    case 'continued':
+    case 'dismissed':
+      return 'ended';
   }
-  // Of a branch on a git server, nobody says what became of it.
-  return result !== null && isCurrent ? 'published' : 'ended';
 }
 
 const byId = (a: TaskJson, b: TaskJson): number => (a.id < b.id ? -1 : 1);

@@ -1,7 +1,7 @@
 import { ago, localTime } from '../base/console-text.ts';
 import { changedAt, type GroupName } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
-import { isEnded, laterText, type Names, partsOf, pullFate, pullNews, triesOf } from './task-text.ts';
+import { isEnded, laterText, type Names, partsOf, pullNews, statusWord } from './task-text.ts';
 import { waitText } from './why-it-waits.ts';
 
 /** `act`: a person must do something. `warn`: it may pass. `good`: it goes well. `quiet`: nothing to look at. */
@@ -35,7 +35,7 @@ const shortWait = ({ waiting }: TaskJson): string | null => waiting && waitText(
 
 function needOf(task: TaskJson): string {
   if (task.question !== null) return `asks: ${partsOf(task.question).asked}`;
-  return task.state === 'failed' ? `failed: ${task.reason}` : (shortWait(task) ?? 'its tests fail');
+  return task.status === 'failed' ? `failed: ${task.reason}` : (shortWait(task) ?? 'its tests fail');
 }
 
 const pullName = ({ result }: TaskJson): string | null =>
@@ -54,19 +54,22 @@ function reviewText(task: TaskJson): string {
 function workText(task: TaskJson, nameOf: Names, nowMs: number): string {
   const startedAt = task.attempts.at(-1)?.startedAt;
   const since = startedAt === undefined ? null : ago(nowMs - Date.parse(startedAt));
-  const tries = triesOf(task);
-  return [nameOf(task.worker), task.state === 'publishing' ? 'publishing' : since, tries > 1 && `${tries} tries`]
+  const { attempt } = task;
+  return [nameOf(task.worker), task.state === 'publishing' ? 'publishing' : since, attempt > 1 && `attempt ${attempt}`]
     .filter(Boolean)
     .join(' · ');
 }
 
 function endText(task: TaskJson): string {
-  const later = task.result?.pullRequest?.state === 'merged' ? null : laterText(task);
-  if (later !== null) return task.answered === undefined ? later : `answered, ${later}`;
-  if (task.dismissed) return 'dismissed';
-  if (task.state !== 'done') return task.state;
-  if (task.result?.branchState === 'deleted') return 'branch deleted';
-  const fate = task.result?.pullRequest == null ? '' : pullFate(task.result.pullRequest);
-  // The heading says that it is merged.
-  return [pullName(task) ?? 'done', fate === 'merged' ? '' : fate].filter(Boolean).join(' ');
+  const pull = pullName(task);
+  switch (task.status) {
+    // The heading says that it is merged.
+    case 'merged':
+    case 'in-review':
+      return pull ?? 'done';
+    case 'closed':
+      return pull === null ? 'branch deleted' : `${pull} closed`;
+    default:
+      return laterText(task) ?? statusWord(task);
+  }
 }

@@ -9,7 +9,7 @@ import {
   nextText,
   resultText,
   savedText,
-  stateWord,
+  statusWord,
 } from './task-text.ts';
 import { whyItWaits } from './why-it-waits.ts';
 import { whyThisPc } from './why-this-pc.ts';
@@ -25,7 +25,7 @@ export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.no
   return [
     ['result', result && resultText(task)],
     ['next', nextText(task, nameOf)],
-    [stateWord(task), whyItWaits(task)],
+    [statusWord(task), whyItWaits(task)],
     [
       'cancel',
       cancelPending

@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { declineGroupSchema, knownCauseSchema } from '../protocol/causes.ts';
+import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
+import { Statuses } from './status.ts';
 
 export const time = z.iso.datetime();
 export const costUsd = z.number().nonnegative().nullable();
@@ -61,6 +63,10 @@ export const taskJsonSchema = z.object({
   retriedAs: taskIdSchema.nullable(),
   title: z.string(),
   state: z.enum(TaskStates),
+  /** Where it stands for a person: its `state`, and what has become of it since. */
+  status: z.enum(Statuses),
+  /** What a person has made of it since it ended, when, and who: a login on GitHub, or a PC. Absent if nothing. */
+  resolution: z.object({ state: z.enum(ResolutionStates), at: time, by: z.string().nullable() }).exactOptional(),
   /** Why it failed or was cancelled. */
   reason: z.string().nullable(),
   /** The task that this one was cancelled in favour of. */

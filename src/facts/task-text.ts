@@ -41,19 +41,24 @@ export const isForked = (task: TaskJson): boolean => task.generation.forced && !
 export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boolean =>
   electors.filter(({ reachable }) => reachable).length < majorityOf(electors.length);
 
-type Stated = Pick<TaskJson, 'state' | 'waiting' | 'question' | 'answered' | 'dismissed'>;
-
-/** The task's state; `stalled` only if its electors are unreachable, `asks` if it ended with a question. */
-export function stateWord({ state, waiting, question, answered, dismissed }: Stated): string {
-  if (dismissed) return 'dismissed';
-  if (question !== null) return 'asks';
-  if (answered !== undefined) return 'answered';
-  if (waiting === null) return stateWords[state] ?? state;
-  return waiting.type === 'unreachable' ? 'stalled' : 'waiting';
+/** The status in a word for people. `stalled`: its electors are unreachable. */
+export function statusWord({ status, state, waiting, answered, resolution }: TaskJson): string {
+  switch (status) {
+    case 'waiting':
+      return waiting?.type === 'unreachable' ? 'stalled' : 'waiting';
+    case 'working':
+      return state === 'publishing' ? 'publishing' : 'working';
+    case 'needs-answer':
+      return 'asks';
+    case 'in-review':
+      return 'done';
+    case 'continued':
+      if (resolution?.state === 'taken') return 'taken over';
+      return answered === undefined ? state : 'answered';
+    default:
+      return status;
+  }
 }
-
-/** In the words of `peer status`. */
-const stateWords: Readonly<Record<string, string>> = { open: 'waiting', assigned: 'working' };
 
 /** What it ended with, if it failed: its question, even if somebody has answered that since, or else the reason. */
 export function endingText({ question, answered, reason }: TaskJson): string | null {
@@ -65,11 +70,17 @@ export function endingText({ question, answered, reason }: TaskJson): string | n
 export const laterText = ({ retriedAs, answered }: Pick<TaskJson, 'retriedAs' | 'answered'>): string | null =>
   retriedAs && `${answered === undefined ? 'retried' : 'goes on'} as ${retriedAs.slice(0, 8)}`;
 
-/** Agents first say what they have found, and then ask. What follows the question belongs to it, such as a choice. */
+/**
+ * Agents first say what they have found, and then ask. The question begins at the first line with a question mark, and
+ * what follows belongs to it, such as a list of choices. Without a question mark, all of it is the question.
+ */
 export function partsOf(question: string): { readonly said: readonly string[]; readonly asked: string } {
   const lines = question.split('\n').filter((line) => line.trim() !== '');
-  const start = lines.findLastIndex((line) => line.trimEnd().endsWith('?'));
-  return { said: lines.slice(0, start), asked: lines.slice(start).join(' / ') };
+  const firstAsking = lines.findIndex((line) => /[?？؟](?![\w.?=/])/.test(line));
+  // A choice may itself be a question, and needs the line that introduces the list.
+  const start = lines.findLastIndex((line, index) => index <= firstAsking && !/^\s*(?:[-*•]|\w[.)])\s/.test(line));
+  const from = Math.max(0, start);
+  return { said: lines.slice(0, from), asked: lines.slice(from).join(' / ') };
 }
 
 /** How to answer the agent's question. */
@@ -77,11 +88,10 @@ export const answerText = ({ id }: Pick<TaskJson, 'id'>): string => `\`peer answ
 
 /** What a person can do about a task that has failed. */
 export function nextText(task: TaskJson, nameOf: Names): string | null {
-  if (task.dismissed) return null;
   const short = task.id.slice(0, 8);
-  if (task.question !== null)
+  if (task.status === 'needs-answer')
     return `${answerText(task)}, and the work goes on; or \`peer dismiss ${short}\` if nothing is left to do`;
-  if (task.state !== 'failed' || task.retriedAs !== null || task.pruned === true) return null;
+  if (task.status !== 'failed' || task.pruned === true) return null;
   return keptWorkText(task, nameOf) ?? `\`peer retry ${short}\` tries it again; \`peer dismiss ${short}\` gives it up`;
 }
 
@@ -158,7 +168,7 @@ export const pullNews = (pull: PullRequest): string =>
 
 type Attempt = TaskJson['attempts'][number];
 
-/** Refused before any work: not counted as an attempt. */
+/** Refused before any work. */
 export const isUnbegun = ({ outcome, costUsd, checkpoints }: Attempt): boolean =>
   outcome === 'refused' && costUsd === null && checkpoints.length === 0;
 
@@ -183,15 +193,6 @@ const eventWords: Readonly<Record<string, string>> = { stalled: 'waits', lapsed:
 /** What people read in place of an event's name. */
 export const eventWord = (event: string): string => eventWords[event] ?? event;
 
-/**
- * How often agents have tried, up to this attempt. An attempt that ended because its peer stopped, and the one after it, are
- * one try.
- */
-export const triesOf = ({ attempt, attempts }: Pick<TaskJson, 'attempt' | 'attempts'>, upTo = attempt): number =>
-  upTo -
-  attempts.filter((one) => one.number <= upTo && (isUnbegun(one) || (one.outcome === 'drained' && one.number < upTo)))
-    .length;
-
 const outcomeWords: Readonly<Record<string, string>> = {
   lapsed: 'was lost',
   refused: 'was refused',
@@ -208,7 +209,7 @@ export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
 }
 
 /**
- * `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `on laptop did not start: …`. The task's own
+ * `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `3 on laptop did not start: …`. The task's own
  * reason is not repeated.
  */
 export function attemptText(attempt: Attempt, task: TaskJson, nameOf: Names, nowMs: number = Date.now()): string {
@@ -218,7 +219,7 @@ export function attemptText(attempt: Attempt, task: TaskJson, nameOf: Names, now
   const lasted = ago((endedAt === null ? nowMs : Date.parse(endedAt)) - Date.parse(startedAt));
   const how = outcome === null ? `for ${lasted}` : isUnbegun(attempt) ? outcome : `${outcome} after ${lasted}`;
   const cost = costUsd === null ? '' : `, ${usdText(costUsd)}`;
-  return `${isUnbegun(attempt) ? '' : `${triesOf(task, number)} `}on ${nameOf(worker)} ${how}${cost}${isKnown ? '' : `: ${reason}`}`;
+  return `${number} on ${nameOf(worker)} ${how}${cost}${isKnown ? '' : `: ${reason}`}`;
 }
 
 export function savedText({ attempts }: TaskJson, nowMs: number): string | null {

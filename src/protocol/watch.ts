@@ -3,7 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
 import { extensible } from './values/bounds.ts';
 import { editSchema } from './values/edits.ts';
-import { commitIdSchema, type TaskId, type WallMs, wallMsSchema } from './values/ids.ts';
+import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { budgetSchema } from './values/schemas.ts';
 
@@ -92,25 +92,12 @@ export const pullFactsSchema = extensible({
   head: commitIdSchema.optional(),
   /** What only a person can do before it is merged, such as `a review by @acme/web`. Absent: nothing is known. */
   waitsFor: z.string().max(Limits.waitsFor).optional(),
+  /** When it was merged or closed, by GitHub's clock, and by whom. Absent: not known. */
+  endedAt: wallMsSchema.optional(),
+  endedBy: z.string().max(100).optional(),
   at: wallMsSchema,
 });
 export type PullFacts = Readonly<z.infer<typeof pullFactsSchema>>;
 
 export const pullIdOf = ({ repository, number }: Pick<PullFacts, 'repository' | 'number'>): string =>
   `${repository}!${number}`;
-
-/**
- * How peers name what people have done about a task without a pull request: `merged` or `closed` is its branch in a
- * folder, and any other task that is `closed` was dismissed. GitHub has no account `_`.
- */
-export const endNameOf = (task: TaskId): Pick<PullFacts, 'repository' | 'number'> => ({
-  repository: `_/${task}` as WatchKey,
-  number: 1,
-});
-
-export const endOf = (task: TaskId, state: 'merged' | 'closed', at: WallMs): PullFacts => ({
-  ...{ ...endNameOf(task), state, at },
-  ...{ checks: null, review: null, isStopped: false },
-});
-
-export const isOfTask = ({ repository }: Pick<PullFacts, 'repository'>): boolean => repository.startsWith('_/');

@@ -130,11 +130,11 @@ describe('the work of a failed task', () => {
   });
 });
 
-it('an attempt that was refused before it started is not counted', () => {
+it('an attempt that was refused before it started has its number too', () => {
   const refused = endedAs({ type: 'refused', why: { code: 'busy', running: 1, capacity: 1 } });
   const task = taskJson(makeView('Fix it', { state: assign(refused, alpha, wallMs(3_000)) }));
-  expect(describeTask(task, nameOf)).toMatch(/^- .* did not start +- +it is busy \(1 of 1 slots\)\n2 .* running/m);
-  expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +1 +\d/);
+  expect(describeTask(task, nameOf)).toMatch(/^1 .* did not start +- +it is busy \(1 of 1 slots\)\n2 .* running/m);
+  expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +2 +\d/);
 });
 
 it('a task that was retried is shown with its result, too', () => {

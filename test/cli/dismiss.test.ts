@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { initialState } from '../../src/protocol/state.ts';
-import { type CommitId, wallMs } from '../../src/protocol/values/ids.ts';
-import { endNameOf, endOf } from '../../src/protocol/watch.ts';
+import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { World } from './world.ts';
 
@@ -11,7 +10,10 @@ const asks = { type: 'failed', reason: 'it asks', final: true, question: 'Is it 
 const failed = makeView('Nothing to do', { state: endedAs(asks) });
 const open = makeView('Still open', { state: initialState });
 const published = makeView('Published', { state: endedAs({ type: 'done', result: { ...result, pullRequest } }) });
-const endedWith = (state: 'merged' | 'closed') => ({ ...published, pull: endOf(published.task.id, state, wallMs(0)) });
+const endedWith = (state: 'merged' | 'closed') => ({
+  ...published,
+  state: endedAs({ type: 'done', result: { ...result, pullRequest: { ...pullRequest, state } } }),
+});
 const inFolder = makeView('In a folder', { state: endedAs({ type: 'done', result }) });
 
 let world: World;
@@ -21,8 +23,8 @@ beforeEach(async () => {
   world = new World();
   service = new FakeService(failed, open, published, inFolder);
   service.reply = (command) => {
-    if (command.type === 'pulls') service.change({ ...failed, pull: command.pulls[0] ?? null });
-    return { type: 'pulls-noted' };
+    if (command.type === 'resolve') service.change({ ...failed, resolution: command.resolution });
+    return { type: 'resolved' };
   };
   await world.serve(service);
 });
@@ -37,7 +39,7 @@ it('a task with a question that needs no answer can be dismissed', async () => {
   expect(await world.run(['dismiss', id])).toBe(0);
   expect(world.stdout.pop()).toBe(`dismissed ${id} (Nothing to do)`);
   expect(service.commands).toMatchObject([
-    { type: 'pulls', pulls: [{ ...endNameOf(failed.task.id), state: 'closed' }] },
+    { type: 'resolve', task: failed.task.id, resolution: { state: 'dismissed', by: 'alpha' } },
   ]);
   await world.run(['status']);
   expect(world.stdout.at(-1)).not.toContain('peer answer');

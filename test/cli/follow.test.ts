@@ -64,7 +64,7 @@ describe('following a task', () => {
     service.change(done);
     await followed;
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'TIME'))).toEqual([
-      'TIME  try 1 on beta: no other PC could take it; alpha is busy',
+      'TIME  attempt 1 on beta: no other PC could take it; alpha is busy',
       'TIME  beta: working',
       'done: branch peer/task-1, not tested; see it with `git -C /repos/greeting show peer/task-1`',
     ]);
@@ -92,16 +92,16 @@ describe('following a task', () => {
     await followed;
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'HH:MM:SS'))).toEqual([
       [
-        'HH:MM:SS  try 1 on beta was lost after 1 s: its',
-        '          connection closed, and it did not answer',
-        '          within a second',
+        'HH:MM:SS  attempt 1 on beta was lost after 1 s:',
+        '          its connection closed, and it did not',
+        '          answer within a second',
       ].join('\n'),
-      expect.stringMatching(/^HH:MM:SS {2}try 1 on beta: /),
+      expect.stringMatching(/^HH:MM:SS {2}attempt 1 on beta: /),
       ['done: branch peer/task-1, not tested; see it with', '  `git -C /repos/greeting show peer/task-1`'].join('\n'),
     ]);
   });
 
-  it('says that a try continues after an interruption, and does not count one that did not begin', async () => {
+  it('numbers the attempts as `peer task` and `peer logs` do', async () => {
     const interrupted = endAttempt(assigned.state, { type: 'drained', reason: 'its peer is stopping' }, wallMs(2_000));
     const refused = endAttempt(
       assign(interrupted, alpha, wallMs(3_000)),
@@ -118,11 +118,11 @@ describe('following a task', () => {
     service.change(done);
     await followed;
     expect(world.stdout.slice(0, 5).map((line) => line.slice('HH:MM:SS  '.length))).toEqual([
-      'try 1 on beta',
-      'try 1 on beta was interrupted after 1 s: its peer is stopping',
-      'try 1 continues on alpha',
-      expect.stringMatching(/^try on alpha did not start/),
-      'try 1 on beta',
+      'attempt 1 on beta',
+      'attempt 1 on beta was interrupted after 1 s: its peer is stopping',
+      'attempt 2 on alpha',
+      expect.stringMatching(/^attempt 2 on alpha did not start/),
+      'attempt 3 on beta',
     ]);
   });
 
@@ -227,7 +227,7 @@ describe('following a task', () => {
     await follow(world.context(), client, view.task.id, false);
     const short = view.task.id.slice(0, 8);
     const [told, last = ''] = world.stdout;
-    expect(told).toMatch(/ {2}try 1 on beta failed after 1 s$/);
+    expect(told).toMatch(/ {2}attempt 1 on beta failed after 1 s$/);
     expect(last).toMatch(new RegExp(`^failed: the command.*x… \\(\`peer task ${short}\` shows the rest\\)$`));
     expect(last.length).toBeLessThan(280);
   });
@@ -240,7 +240,7 @@ describe('following a task', () => {
     await isFollowed();
     service.change(done);
     await followed;
-    expect(world.stdout.filter((line) => line.includes('try 1 on beta'))).toHaveLength(1);
+    expect(world.stdout.filter((line) => line.includes('attempt 1 on beta'))).toHaveLength(1);
     expect(world.code).toBe(0);
   });
 

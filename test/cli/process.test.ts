@@ -5,8 +5,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ControlClient } from '../../src/peer/control/client.ts';
 import type { StatusJson } from '../../src/peer/control/shapes.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
-import type { TaskId } from '../../src/protocol/values/ids.ts';
-import { endNameOf } from '../../src/protocol/watch.ts';
 import { CliRun, cliPath } from '../support/cli.ts';
 import { makeBareRepository } from '../support/repository.ts';
 import { TerminalRun } from '../support/terminal.ts';
@@ -178,7 +176,8 @@ describe('a submission on a PC without a running peer', () => {
 
     // Only this PC has heard it, before its peer was stopped.
     const merged = {
-      ...endNameOf(`${id}` as TaskId),
+      repository: `_/${id}`,
+      number: 1,
       state: 'merged',
       checks: null,
       review: null,

@@ -46,9 +46,9 @@ describe('a task that was retried', () => {
   });
 
   it.each([
-    ['status', `${next} .*greeting .*\n\nEnded 1\n${old}  Fix the greeting  retried as ${next} `],
+    ['status', `\n\nWorking 1\n${next} .*greeting .*$`],
     ['tasks', `${old} +failed .*Fix the greeting  retried as ${next}\n${next} .*greeting$`],
-  ])('is marked as retried by `peer %s`', async (command, lines) => {
+  ])('is listed as its next round by `peer %s`', async (command, lines) => {
     await world.run([command]);
     expect(world.stdout.pop()).toMatch(new RegExp(lines));
   });
@@ -61,7 +61,11 @@ it('`peer retry --allow-workflows` repeats the task, and allows changes to workf
 
 it('`peer retry` says if the earlier work was merged', async () => {
   const facts = { repository: 'acme/widgets' as WatchKey, number: 12, state: 'merged', at: wallMs(1) } as const;
-  service.change({ ...first, pull: { ...facts, checks: null, review: null, isStopped: false } });
+  service.change({
+    ...first,
+    pull: { ...facts, checks: null, review: null, isStopped: false },
+    resolution: { state: 'merged', at: wallMs(1), by: null },
+  });
   service.reply = () => ({ type: 'submitted', task: second.task.id });
   expect(await world.run(['retry', old])).toBe(0);
   expect(world.stderr).toContain('note: pull request #12 was merged before, so this is new work');
@@ -122,7 +126,7 @@ describe('a question that was answered', () => {
   });
 
   it.each([
-    ['status', `Ended 1\n${old}  Fix the greeting  answered, goes on as ${next} `],
+    ['status', `\n\nWorking 1\n${next} .*$`],
     ['tasks', `${old} +answered .*Fix the greeting  goes on as ${next}\n`],
     ['task', `^${old}\\S+  answered: Which greeting\\?\n[\\s\\S]*\ngoes on +as ${next}\n[\\s\\S]*\n1 +alpha +asked `],
   ])('is no failure in `peer %s`', async (command, lines) => {

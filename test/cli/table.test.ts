@@ -43,7 +43,7 @@ describe('the list of tasks', () => {
     const onBranch = { ...taskJson(done(true)), result };
     const list = describeTasks([onBranch, taskJson(makeView('Fix it'))], () => 'desktop', 5_000, 80).split('\n');
     expect(list.slice(0, 3)).toEqual([
-      expect.stringMatching(/^TASK +STATE +WORKER +TRIES +AGE +TITLE$/),
+      expect.stringMatching(/^TASK +STATE +WORKER +ATTEMPT +AGE +TITLE$/),
       expect.stringMatching(/ #7 The check.*…$/),
       `${' '.repeat(list[0]?.indexOf('TITLE') ?? 0)}peer/issue-7-the-currency`,
     ]);

@@ -84,7 +84,7 @@ it('shows a PC that is killed as lost, and its task on another one', async () =>
   const next = lost.name === 'gamma' ? 'delta' : 'gamma';
   await lost.end('SIGKILL');
   await run.shows(new RegExp(`^ {3}${lost.name} +lost \\d+ (?:s|min) ago$`, 'm'));
-  await run.shows(new RegExp(`^ {3}#21 Draw the map +${next} · \\d+ (?:s|min) · \\d+ tries$`, 'm'));
+  await run.shows(new RegExp(`^ {3}#21 Draw the map +${next} · \\d+ (?:s|min) · attempt \\d+$`, 'm'));
 });
 
 it('says that it is stale while the peer of this PC is away, and stays on its row', async () => {

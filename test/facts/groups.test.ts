@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
+import { localTime } from '../../src/base/console-text.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { type GroupName, grouped, sharesOf } from '../../src/facts/groups.ts';
 import { shortNote } from '../../src/facts/short-note.ts';
+import { withStatus } from '../../src/facts/status.ts';
 import type { TaskJson } from '../../src/facts/task-json.ts';
-import { triesOf } from '../../src/facts/task-text.ts';
+import { partsOf } from '../../src/facts/task-text.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 
@@ -25,9 +27,11 @@ const followUp = (title: string, hour: number, number: number, more: Partial<Tas
   task(title, hour, { key: `github:acme/widgets!${number}:checks:${hour}`, ...more });
 
 const namesIn = (...tasks: readonly TaskJson[]): Readonly<Record<string, readonly string[]>> =>
-  Object.fromEntries(grouped(tasks, nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]));
+  Object.fromEntries(
+    grouped(tasks.map(withStatus), nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]),
+  );
 const notesIn = (...tasks: readonly TaskJson[]): readonly string[] =>
-  grouped(tasks, nowMs).flatMap((group) =>
+  grouped(tasks.map(withStatus), nowMs).flatMap((group) =>
     group.tasks.map((one) => shortNote(one, group.name, () => 'desktop', nowMs).text),
   );
 
@@ -73,19 +77,30 @@ it('a pull request that nobody has looked at for two weeks is not to be reviewed
   });
 });
 
-it('an attempt that was handed over to another PC is no try of its own', () => {
-  const attempt = (number: number, outcome: string | null) => ({
-    ...{ number, worker: 'w', startedAt: at(1), endedAt: null, outcome, reason: null, costUsd: null, agent: null },
+it('an issue that was tried again is listed once', () => {
+  const again = task('again', 2, { round: 2, state: 'assigned' });
+  expect(namesIn(task('first', 1, { state: 'failed', retriedAs: again.id }), again)).toEqual({ working: ['again'] });
+});
+
+it('a merge is shown with its own time', () => {
+  const merged = (title: string, hour: number, mergedHour: number): TaskJson => ({
+    ...pulled(title, hour, hour, { state: 'merged' }),
+    resolution: { state: 'merged', at: at(mergedHour), by: 'anna' },
   });
-  const attemptsOf = (...outcomes: (string | null)[]): TaskJson['attempts'] =>
-    outcomes.map((outcome, index) => attempt(index + 1, outcome)) as unknown as TaskJson['attempts'];
-  const tries = (...outcomes: (string | null)[]): number => {
-    const attempts = attemptsOf(...outcomes);
-    return triesOf({ attempt: attempts.length, attempts });
-  };
-  expect([tries('drained', 'drained', null), tries('failed', 'drained', null), tries('drained')]).toEqual([1, 2, 1]);
-  const four = attemptsOf('drained', 'failed', 'failed', 'failed');
-  expect(four.map(({ number }) => triesOf({ attempt: 4, attempts: four }, number))).toEqual([1, 1, 2, 3]);
+  expect(namesIn(merged('merged last', 1, 9), merged('made last', 2, 3))).toEqual({
+    merged: ['merged last', 'made last'],
+  });
+  expect(notesIn(merged('a', 1, 9))).toEqual([`PR #1 · ${localTime(at(9), nowMs)}`]);
+});
+
+it.each([
+  ['Which client? Pick one:\n- the old one\n- the new one', 0],
+  ['Choose a client:\n- the old one\n- the new one', 0],
+  ['I found two.\nShould I use:\n1. the old one?\n2. the new one?', 1],
+  ['It calls /users?id=1.\nIs that right?\nOr should it post?', 1],
+])('a question is shown whole: %j', (question, saidLines) => {
+  const lines = question.split('\n');
+  expect(partsOf(question)).toEqual({ said: lines.slice(0, saidLines), asked: lines.slice(saidLines).join(' / ') });
 });
 
 it('the line of a draft says that its tests fail', () => {
@@ -137,16 +152,13 @@ it('says what happened to a pull request on GitHub', () => {
   expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7']);
 });
 
-it('counts only the attempts that have begun to work', () => {
+it('names an attempt by the number that `peer logs --attempt` takes', () => {
   const attempt = (number: number, outcome: string | null) => ({
     ...{ number, outcome, worker: 'w' as TaskJson['submitter'], startedAt: at(1), reason: null, keptIn: null },
     ...{ endedAt: outcome === null ? null : at(1), costUsd: null, agent: null, checkpoints: [] },
   });
   const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
-  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · 2 tries']);
-  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 3, attempts: attempts.slice(2) }))).toEqual([
-    expect.stringContaining('2 tries'),
-  ]);
+  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 4']);
 });
 
 it('each group shows a task; then what needs a person and what is worked on get their room, and last what is past', () => {

@@ -93,7 +93,7 @@ async function cancel(context: Context, client: ControlClient, id: string, { jso
 
 /** Suggests the running retry, if there is one: the person most likely meant that. */
 async function hasEnded(client: ControlClient, task: TaskJson): Promise<CliError> {
-  const { id, state, retriedAs } = task;
+  const { id, status, retriedAs } = task;
   const short = id.slice(0, 8);
   const next = retriedAs === null ? null : await client.task(retriedAs);
   const ended = (fix: string): CliError =>
@@ -102,7 +102,7 @@ async function hasEnded(client: ControlClient, task: TaskJson): Promise<CliError
     const retry = next.id.slice(0, 8);
     return ended(`it was retried as ${retry}; \`peer cancel ${retry}\` cancels that`);
   }
-  if (next === null && state === 'failed') {
+  if (status === 'failed' || status === 'needs-answer') {
     const dismisses = `\`peer dismiss ${short}\` takes it off the list of what needs you`;
     return ended(`${dismisses}, and \`peer retry ${short}\` tries it again`);
   }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { ago, printable } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded, laterText, stateWord } from '../../facts/task-text.ts';
+import { isEnded, laterText, statusWord } from '../../facts/task-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { connectToMesh } from '../connection.ts';
@@ -109,8 +109,8 @@ async function repeat(
 
 /** Null if the peer's own reason says it. */
 function whyNoAnswer(task: TaskJson, tasks: readonly TaskJson[]): string | null {
-  const { id, state, question, retriedAs } = task;
-  if (state !== 'failed' || question !== null || retriedAs !== null) return answeredBefore(task, tasks);
+  const { id, status } = task;
+  if (status !== 'failed') return answeredBefore(task, tasks);
   return `${taskName(task)} has failed without a question: \`peer retry ${id.slice(0, 8)} TEXT\` tries again, and tells its agent more`;
 }
 
@@ -125,5 +125,5 @@ function answeredBefore(task: TaskJson, tasks: readonly TaskJson[]): string | nu
   const when = ago(Date.now() - Date.parse(answer.createdAt));
   const short = latest.id.slice(0, 8);
   const more = isEnded(latest) ? `see \`peer task ${short}\`` : `\`peer answer ${short} TEXT\` tells its agent more`;
-  return `${taskName(asked)} was answered ${when} ago and ${laterText(asked)} (${stateWord(latest)}): ${more}`;
+  return `${taskName(asked)} was answered ${when} ago and ${laterText(asked)} (${statusWord(latest)}): ${more}`;
 }

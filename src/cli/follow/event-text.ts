@@ -1,5 +1,5 @@
 import type { TaskJson } from '../../facts/task-json.ts';
-import { attemptText, isUnbegun, type Names, triesOf } from '../../facts/task-text.ts';
+import { attemptText, type Names } from '../../facts/task-text.ts';
 import { whyThisPc } from '../../facts/why-this-pc.ts';
 
 /**
@@ -18,7 +18,7 @@ export function eventText(entry: TaskJson['history'][number], task: TaskJson, na
     case 'assigned': {
       // A task has only the bids of its last auction.
       const isLast = entry === task.history.findLast((one) => one.event === 'assigned');
-      return `try ${tryOf(task, number)} ${(isLast ? whyThisPc(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
+      return `attempt ${number ?? task.attempt} on ${(isLast ? whyThisPc(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }
     case 'checkpoint':
       return 'the work so far is saved';
@@ -33,18 +33,8 @@ export function eventText(entry: TaskJson['history'][number], task: TaskJson, na
     case 'lapsed':
     case 'ended':
       if (attempt == null || attempt.outcome === null) return detail;
-      return attempt.outcome === 'done' ? null : `try ${attemptText(attempt, task, nameOf)}`;
+      return attempt.outcome === 'done' ? null : `attempt ${attemptText(attempt, task, nameOf)}`;
     default:
       return `${event}: ${detail}`;
   }
-}
-
-/** `1 on`, or `1 continues on` after an interruption. */
-function tryOf(task: TaskJson, number: number | null): string {
-  const at = task.attempts.findIndex((one) => one.number === number);
-  const attempt = task.attempts[at];
-  if (attempt === undefined || number === null) return 'on';
-  // One that does not start is not counted, but this was not known yet.
-  const tries = triesOf(task, number) + (isUnbegun(attempt) ? 1 : 0);
-  return `${tries} ${task.attempts[at - 1]?.outcome === 'drained' ? 'continues on' : 'on'}`;
 }

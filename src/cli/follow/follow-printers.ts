@@ -8,7 +8,7 @@ import {
   type Names,
   partsOf,
   resultText,
-  stateWord,
+  statusWord,
 } from '../../facts/task-text.ts';
 import { whyItWaits } from '../../facts/why-it-waits.ts';
 import type { Context } from '../context.ts';
@@ -64,7 +64,7 @@ export function textPrinter(context: Context): Printer {
     if (now === '' || now === said || isEnded(task)) return [];
     said = now;
     const at = new Date().toISOString();
-    return [why === null ? { at: progress?.at ?? at, text: now } : { at, text: `${stateWord(task)}: ${why}` }];
+    return [why === null ? { at: progress?.at ?? at, text: now } : { at, text: `${statusWord(task)}: ${why}` }];
   };
 
   return (task, nameOf) => {
@@ -74,8 +74,8 @@ export function textPrinter(context: Context): Printer {
     }
     const news = task.history.flatMap((entry): readonly Line[] => {
       const text = isNew(task, entry) && !isCurrent(entry, task) ? eventText(entry, task, nameOf) : null;
-      // A task is saved every minute, but one line about it is enough. A try can go on several times.
-      const isKnown = text !== null && !isNew(task, text) && entry.event !== 'assigned';
+      // A task is saved every minute, but one line about it is enough.
+      const isKnown = text !== null && !isNew(task, text);
       return text === null || isKnown ? [] : [{ at: entry.at, text: shortened(text, task) }];
     });
     for (const { at, text } of [...news, ...current(task, nameOf)].sort(byTime)) {
@@ -94,7 +94,7 @@ function endLines(task: TaskJson, nameOf: Names): readonly string[] {
   const { said } = partsOf(task.question ?? '');
   return [
     ...said.map((line) => `said: ${line}`),
-    `${stateWord(task)}: ${reason === null ? resultText(task) : shortened(reason, task)}`,
+    `${statusWord(task)}: ${reason === null ? resultText(task) : shortened(reason, task)}`,
     ...(next === null ? [] : [next]),
   ];
 }

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { counted, printable } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded, isUnbegun, namesOf, outcomeText, stateWord } from '../../facts/task-text.ts';
+import { isEnded, isUnbegun, namesOf, outcomeText, statusWord } from '../../facts/task-text.ts';
 import { whyItWaits } from '../../facts/why-it-waits.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogPiece } from '../../protocol/agent.ts';
@@ -130,7 +130,7 @@ export class LogStream {
   async #noteWait(): Promise<void> {
     const task = await this.#client.task(this.#asked.id);
     const why = whyItWaits(task);
-    if (why !== null) this.#noteOnce(`${stateWord(task)}: ${why}`);
+    if (why !== null) this.#noteOnce(`${statusWord(task)}: ${why}`);
   }
 
   #noteOnce(text: string): void {

@@ -41,7 +41,9 @@ export function describeGroups(
   ]);
   const open = shown.flatMap(({ group, task }) => (isOpen(group) ? [task] : []));
   const below = columns === null ? [] : notesBelow(open);
-  const rest = shown.length < tasks.length ? [`\`peer tasks\` lists all ${tasks.length} tasks`] : [];
+  const rest = groups.some((group, index) => group.tasks.length > (shares[index] ?? 0))
+    ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
+    : [];
   return inParts(...parts, [...below, ...helpFor(open, columns), ...rest]);
 }
 
@@ -54,8 +56,8 @@ const wholeNote = (task: TaskJson): string | null =>
 
 /** How to act on what needs a person. */
 function helpFor(tasks: readonly TaskJson[], columns: number | null): readonly string[] {
-  const asks = columns === null && tasks.some(({ question }) => question !== null);
-  const hasFailed = tasks.some(({ state, question }) => state === 'failed' && question === null);
+  const asks = columns === null && tasks.some(({ status }) => status === 'needs-answer');
+  const hasFailed = tasks.some(({ status }) => status === 'failed');
   const help = [
     ...(asks ? ['`peer answer TASK TEXT` answers a question'] : []),
     ...(hasFailed ? ['`peer retry TASK` tries a failed one again'] : []),

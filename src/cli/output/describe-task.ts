@@ -5,12 +5,11 @@ import type { BidJson, TaskJson } from '../../facts/task-json.ts';
 import {
   costText,
   endingText,
-  isUnbegun,
   type Names,
   outcomeText,
   partsOf,
   peersText,
-  stateWord,
+  statusWord,
   submitterText,
   triggerText,
   whatHappened,
@@ -31,7 +30,7 @@ export function describeTask(
     rows.length === 0 ? [] : [table(head, rows, { columns, overflow: 'wrap' })];
   const fitted = (indent: number) => (line: string) => wrapLines(printable(line), columns, indent);
   return inParts(
-    [`${task.id.slice(0, 16)}  ${stateWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(fitted(0)),
+    [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(fitted(0)),
     facts.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(fitted(11)),
     tableOf(['BIDDER', 'SCORE', ''], task.bids.map(bidRow(nameOf))),
     tableOf(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
@@ -93,8 +92,7 @@ function recordFacts(task: TaskJson, nameOf: Names): readonly Fact[] {
 type Attempt = TaskJson['attempts'][number];
 
 const attemptRow = (task: TaskJson, nameOf: Names) => (attempt: Attempt) => [
-  // The same number as for `peer logs --attempt`.
-  isUnbegun(attempt) ? '-' : String(attempt.number),
+  String(attempt.number),
   nameOf(attempt.worker),
   outcomeText(attempt, task) ?? 'running',
   costText(attempt.costUsd),
@@ -121,7 +119,13 @@ function followUpRows(first: TaskJson, tasks: readonly TaskJson[], nameOf: Names
     .filter((task) => task.key.startsWith(prefix) && task.createdAt > createdAt)
     .toSorted((a, b) => a.createdAt.localeCompare(b.createdAt))
     .map((task) => [
-      ...[task.id.slice(0, 8), timeIn(first, task.createdAt), stateWord(task), nameOf(task.worker), task.title],
+      ...[
+        task.id.slice(0, 8),
+        timeIn(first, task.createdAt),
+        task.result ? 'done' : statusWord(task),
+        nameOf(task.worker),
+        task.title,
+      ],
     ]);
 }
 

@@ -6,8 +6,7 @@ import {
   type Names,
   partsOf,
   pullFate,
-  stateWord,
-  triesOf,
+  statusWord,
   triggerText,
 } from '../../facts/task-text.ts';
 import { titlesOf } from '../../facts/titles.ts';
@@ -28,21 +27,21 @@ export function describeTasks(
     task.id.slice(0, 8),
     endWord(task),
     nameOf(task.state === 'open' ? null : task.worker),
-    String(triesOf(task)),
+    String(task.attempt),
     ago(nowMs - Date.parse(task.createdAt)),
     printable(titleOf(task)),
     outcomeText(task),
     ...(hasTriggers ? [triggerText(task) ?? ''] : []),
   ]);
-  const head = ['TASK', 'STATE', 'WORKER', 'TRIES', 'AGE', 'TITLE', 'RESULT', ...(hasTriggers ? ['STARTED BY'] : [])];
-  const optional = ['STARTED BY', 'TRIES', 'AGE', 'WORKER'];
+  const head = ['TASK', 'STATE', 'WORKER', 'ATTEMPT', 'AGE', 'TITLE', 'RESULT', ...(hasTriggers ? ['STARTED BY'] : [])];
+  const optional = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
   const list = table(head, rows, { columns, flexible: 'TITLE', optional, below: 'RESULT' });
   return wrapLines(inParts([list], notesBelow(tasks)), columns);
 }
 
 /** The task's state, and whether its result was tested. */
 function endWord(task: TaskJson): string {
-  if (task.state !== 'done' || task.result === null) return stateWord(task);
+  if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   const { verified, secondLook } = task.result;
   if (verified === null) return 'done, not tested';
   return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: tests fail';
@@ -67,11 +66,11 @@ export const notesBelow = (tasks: readonly TaskJson[]): readonly string[] => [
 ];
 
 function waitingNotes(tasks: readonly TaskJson[]): readonly string[] {
-  const reasons = Map.groupBy(tasks, (task) => task.waiting && `${stateWord(task)}: ${waitText(task.waiting)}`);
+  const reasons = Map.groupBy(tasks, (task) => task.waiting && `${statusWord(task)}: ${waitText(task.waiting)}`);
   reasons.delete(null);
   return [...reasons].map(([reason, all]) => {
     const [first] = all;
-    if (first !== undefined && all.length === 1) return `${idOf(first)} ${stateWord(first)}: ${whyItWaits(first)}`;
+    if (first !== undefined && all.length === 1) return `${idOf(first)} ${statusWord(first)}: ${whyItWaits(first)}`;
     return `${all.length <= mostNamed ? all.map(idOf).join(', ') : `${all.length} tasks`} ${reason}`;
   });
 }

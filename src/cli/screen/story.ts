@@ -5,7 +5,7 @@ import type { PeerJson } from '../../facts/peer-json.ts';
 import { agentsText, isUncounted, isWorkedOn, limitText, lostText } from '../../facts/peer-text.ts';
 import { type Fact, taskFacts } from '../../facts/task-facts.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { attemptText, endingText, type Names, stateWord, submitterText, whatHappened } from '../../facts/task-text.ts';
+import { attemptText, endingText, type Names, statusWord, submitterText, whatHappened } from '../../facts/task-text.ts';
 import { usdText } from '../../protocol/values/money.ts';
 import type { PeerRow } from './rows.ts';
 import type { State } from './state.ts';
@@ -41,11 +41,11 @@ export const taskStory = ({ nameOf, nowMs }: State, task: TaskJson, width: numbe
   factLines(
     [
       ['task', originText(task, nameOf, nowMs)],
-      [stateWord(task), endingText(task)],
+      [statusWord(task), endingText(task)],
       ...taskFacts(task, nameOf, nowMs),
       ...task.attempts
         .toReversed()
-        .map((attempt, index): Fact => [index === 0 ? 'try' : '', attemptText(attempt, task, nameOf, nowMs)]),
+        .map((attempt, index): Fact => [index === 0 ? 'attempt' : '', attemptText(attempt, task, nameOf, nowMs)]),
     ],
     width,
     most,

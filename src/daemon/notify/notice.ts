@@ -40,16 +40,26 @@ export function noticeOf(task: TaskJson, told: NoticeEvent | null): Notice | nul
   };
 }
 
-function eventOf({ state, result, retriedAs, waiting }: TaskJson): NoticeEvent | null {
-  if (state === 'done') {
-    const fate = result?.pullRequest?.state ?? 'open';
-    return fate === 'open' ? 'finished' : fate;
+function eventOf({ status, result, waiting }: TaskJson): NoticeEvent | null {
+  switch (status) {
+    case 'in-review':
+      return 'finished';
+    case 'merged':
+    case 'closed':
+      // Whoever merges or deletes a branch in their own folder knows it.
+      return result?.pullRequest ? status : 'finished';
+    case 'failed':
+    case 'needs-answer':
+      return 'failed';
+    case 'waiting': {
+      if (waiting?.type !== 'declined') return null;
+      // A person has paused the PC on purpose.
+      const isPaused = waiting.declined.some(({ why }) => why.code === 'paused');
+      return waitsForPerson({ waiting }) && !isPaused ? 'waiting' : null;
+    }
+    default:
+      return null;
   }
-  if (state === 'failed') return retriedAs === null ? 'failed' : null;
-  if (state !== 'open' || waiting?.type !== 'declined') return null;
-  // A person has paused the PC on purpose.
-  const isPaused = waiting.declined.some(({ why }) => why.code === 'paused');
-  return waitsForPerson({ waiting }) && !isPaused ? 'waiting' : null;
 }
 
 function wordsFor(event: NoticeEvent, task: TaskJson): { readonly title: string; readonly detail: string } {

@@ -25,7 +25,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, leftUsd } from '../../protocol/values/money.ts';
 import { commentIn, commentKey } from '../../protocol/values/notes.ts';
 import { issueIn, issueKey, pullPrefixIn } from '../../protocol/values/task-key.ts';
-import { endOf, type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
 import { draftOf, type Origin, ofIssue, ofPrompt } from '../requests/draft.ts';
 
 /** `isFull`: it can be submitted once other tasks have ended. */
@@ -74,7 +74,7 @@ export class WatchedIssues implements Mesh {
       // Nobody looks at a task that was pruned, or tried again.
       if (end?.name !== 'failed' || known === null || rounds.some((other) => other.round > round))
         return { task, askedAt, ...ended };
-      const dismissedAt = known.pull?.state === 'closed' ? known.pull.at : null;
+      const dismissedAt = known.resolution?.at ?? null;
       return { task, askedAt, ...ended, ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }) };
     });
   }
@@ -171,10 +171,11 @@ export class WatchedIssues implements Mesh {
     const reason = event === 'closed' ? closing : `stopped by ${by?.login} on GitHub`;
     // The clock of this PC may be late.
     const now = wallMs(Math.max(at, Date.now()));
+    const resolution = { state: 'dismissed', at: now, by: by?.login ?? null } as const;
     for (const { task, askedAt, endedAt, needsPerson } of this.rounds(key)) {
       if (askedAt > at) continue;
       if (endedAt === null) await this.#service.command({ type: 'cancel', task, reason });
-      else if (needsPerson === true) await this.tellPulls([endOf(task, 'closed', now)]);
+      else if (needsPerson === true) await this.#service.command({ type: 'resolve', task, resolution });
     }
   }
 

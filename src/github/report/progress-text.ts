@@ -1,6 +1,5 @@
 import { oneLine } from '../../base/lines.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { triesOf } from '../../facts/task-text.ts';
 import { usdText } from '../../protocol/values/money.ts';
 import { type PullEvent, pullIn } from '../../protocol/values/task-key.ts';
 import type { PullFacts } from '../../protocol/watch.ts';
@@ -21,11 +20,10 @@ export type NameOf = ((peer: string) => string) | null;
 
 /** What the progress comment says, in Markdown. It changes only when the task's state does. Pure. */
 export function progressText(reported: Reported, nameOf: NameOf): string {
-  const { id, costUsd, result } = reported.task;
-  const tries = triesOf(reported.task);
+  const { id, attempt, costUsd, result } = reported.task;
   const about = [
     `task \`${id.slice(0, 8)}\``,
-    ...(tries > 1 ? [`${tries} attempts`] : []),
+    ...(attempt > 1 ? [`${attempt} attempts`] : []),
     ...(costUsd ? [usdText(costUsd)] : []),
   ];
   const failures = reported.failed.map((task) => `\n\n**issue-mesh** ${failureText(task, result?.branch ?? '')}`);
@@ -34,6 +32,7 @@ export function progressText(reported: Reported, nameOf: NameOf): string {
 
 function stateText({ task, pull }: Reported, nameOf: NameOf): string {
   const where = nameOf === null || task.worker === null ? '' : ` on ${plain(nameOf(task.worker))}`;
+  if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
   switch (task.state) {
     case 'open':
       return task.waiting === null ? 'is looking for a PC.' : waitingText(task.id, task.waiting);

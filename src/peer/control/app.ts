@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { type CostRow, type CostsJson, costsQuerySchema, knownCosts } from '../../facts/costs.ts';
+import type { TaskJson } from '../../facts/task-json.ts';
 import { type Draft, ownDraftSchema } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { hostIdSchema, type PeerId, type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { pullIn } from '../../protocol/values/task-key.ts';
-import { endOf, isOfTask } from '../../protocol/watch.ts';
 import type { Reply, TaskView } from '../core/step/io.ts';
 import type { Log } from '../driver.ts';
 import type { PeerService } from '../service.ts';
@@ -152,12 +152,11 @@ export function controlApp(
   );
   app.post('/api/tasks/:id/dismiss', (c) => {
     const dismiss = async (found: FoundTask): Promise<Response> => {
-      const why = found.type === 'pruned' ? 'it ended too long ago to need anybody' : whyNotDismissed(found.view);
+      const why = whyNotDismissed(knownJson(service.view(), found));
       if (why !== null) return failure(c, 'conflict', why);
       const task = idOf(found);
-      const next = knownJson(service.view(), found).retriedAs?.slice(0, 8);
-      if (next !== undefined) return failure(c, 'conflict', `it was retried as ${next}: \`peer dismiss ${next}\``);
-      await service.command({ type: 'pulls', pulls: [endOf(task, 'closed', wallMs(Date.now()))] });
+      const resolution = { state: 'dismissed', at: wallMs(Date.now()), by: service.name } as const;
+      await service.command({ type: 'resolve', task, resolution });
       return c.json({ type: 'dismissed', task, title: titleOf(found) });
     };
     return withTask(c, service, dismiss, findTaskToRetry);
@@ -225,26 +224,42 @@ function nextAtWork(service: PeerService, task: FoundTask): TaskId | null {
 }
 
 /** Whoever retries work that was published may have meant something else. */
-function earlierNote({ task, state: { phase }, pull }: TaskView): readonly string[] {
-  if (pull?.state === 'merged')
-    return [`${isOfTask(pull) ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];
+function earlierNote({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
+  if (resolution?.state === 'merged')
+    return [`${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];
   const made = phase.name === 'done' ? phase.result.pullRequest : null;
   // A follow-up works on the same pull request again.
-  if (made === null || pull?.state === 'closed' || pullIn(task.body.key) !== null) return [];
+  if (made === null || resolution !== null || pullIn(task.body.key) !== null) return [];
   return [`pull request #${made.number} stays as it is, and this work opens another one`];
 }
 
 const isAnswer = (code: ControlErrorCode): code is keyof typeof Status => code in Status;
 
 /** Null if a person may say that nothing more is to be done about the task. */
-function whyNotDismissed({ task, state: { phase }, pull }: TaskView): string | null {
-  if (phase.name === 'failed') return null;
-  if (phase.name === 'cancelled') return 'it was cancelled, and needs nobody';
-  if (phase.name !== 'done') return 'it has not ended: `peer cancel` ends it';
-  if (pull?.state === 'merged') return 'its work was merged, and needs nobody';
-  if (pull?.state === 'closed') return 'its work was turned down, and needs nobody';
-  if (phase.result.pullRequest !== null) return 'merge or close its pull request on GitHub';
-  return task.body.repository.type === 'path' ? `merge or delete its branch, ${phase.result.branch}` : null;
+function whyNotDismissed({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {
+  if (pruned) return 'it ended too long ago to need anybody';
+  const next = retriedAs?.slice(0, 8);
+  switch (status) {
+    case 'failed':
+    case 'needs-answer':
+    case 'dismissed':
+      return null;
+    case 'waiting':
+    case 'working':
+    case 'newer':
+      return 'it has not ended: `peer cancel` ends it';
+    case 'cancelled':
+      return 'it was cancelled, and needs nobody';
+    case 'merged':
+      return 'its work was merged, and needs nobody';
+    case 'closed':
+      return 'its work was turned down, and needs nobody';
+    case 'continued':
+      return next === undefined ? 'a person has taken it over' : `it was retried as ${next}: \`peer dismiss ${next}\``;
+    case 'in-review':
+      if (result?.pullRequest) return 'merge or close its pull request on GitHub';
+      return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
+  }
 }
 
 interface Submit {

@@ -5,6 +5,7 @@ import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 import type { CostsJson } from '../../facts/costs.ts';
+import { withStatuses } from '../../facts/status.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import type { LogPiece } from '../../protocol/agent.ts';
 import type { HomeError } from '../home/errors.ts';
@@ -195,7 +196,7 @@ export class ControlClient {
     const answer = await this.read(path, { ...asked, onSent });
     const failed = (await shapes()).errorJsonSchema.safeParse(answer);
     if (failed.success) throw new ControlError(failed.data.error.code, failed.data.error.message);
-    const parsed = schema.safeParse(answer);
+    const parsed = schema.safeParse(withStatuses(answer));
     if (!parsed.success) throw malformed(parsed.error);
     return parsed.data;
   }
@@ -224,7 +225,7 @@ async function eventsIn(response: IncomingMessage): Promise<AsyncIterable<EventS
 const taskPath = (id: string): string => `/api/tasks/${encodeURIComponent(id)}`;
 
 async function taskOf(data: unknown): Promise<TaskJson> {
-  const task = (await taskShape()).taskJsonSchema.safeParse(data);
+  const task = (await taskShape()).taskJsonSchema.safeParse(withStatuses(data));
   if (!task.success) throw malformed(task.error);
   return task.data;
 }

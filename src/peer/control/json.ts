@@ -1,5 +1,6 @@
 import { causeText, isoTime, stallText, storyText } from '../../facts/cause-text.ts';
 import type { PeerJson } from '../../facts/peer-json.ts';
+import { withStatus } from '../../facts/status.ts';
 import type { BidJson, TaskJson } from '../../facts/task-json.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { repositoryText, type Source } from '../../protocol/record.ts';
@@ -17,7 +18,7 @@ import type { Tombstone } from '../../protocol/tombstone.ts';
 import { byText, type WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { Priorities, shownWord, TriggerEvents } from '../../protocol/values/names.ts';
-import { isOfTask, type PullFacts } from '../../protocol/watch.ts';
+import type { PullFacts } from '../../protocol/watch.ts';
 import type { PeerView, SpendView, Stall, TaskView } from '../core/step/io.ts';
 import { onlyRound, type Rounds, roundsOf } from '../core/tasks/rounds.ts';
 import type { View } from '../core/view.ts';
@@ -40,7 +41,9 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: Rounds = onlyRo
   const phase = endOf(view.state) ?? view.state.phase;
   const costNow = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
   const asked = (phase.name === 'failed' && phase.question) || null;
-  return {
+  const { resolution } = view;
+  const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
+  return withStatus({
     id,
     key: body.key,
     round: body.round,
@@ -73,16 +76,17 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: Rounds = onlyRo
       phase.name === 'done'
         ? { ...resultJson(phase.result, endTimeOf(body, view.state), view.pull), ...branchFate(view) }
         : null,
-    question: retriedAs === null && !isDismissed(view) ? asked : null,
+    question: retriedAs === null && !isDismissed ? asked : null,
     ...(retriedAs !== null && asked !== null && { answered: asked }),
-    ...(isDismissed(view) && { dismissed: true as const }),
+    ...(isDismissed && { dismissed: true as const }),
+    ...(resolution && { resolution: { ...resolution, at: iso(resolution.at) } }),
     stalled: view.stalled && stallText(view.stalled, isoTime),
     waiting: view.stalled && stallJson(view.stalled),
     cancelPending: view.cancelPending,
     // A later round shows the saved work that it continues from.
     keptWork: retriedAs === null ? keptWorkJson(view.keptWork) : null,
     history: view.story.map(storyJson),
-  };
+  });
 }
 
 function triggerJson(source: Source): TaskJson['trigger'] {
@@ -106,7 +110,7 @@ const roundsHere = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone, 
 export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Rounds = onlyRound): TaskJson {
   const { task, key, round, title, repository, priority, submitter, createdAt, attempts, spentUsd, end, endedAt } =
     tombstone;
-  return {
+  return withStatus({
     id: task,
     key,
     round,
@@ -143,7 +147,7 @@ export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Roun
     keptWork: null,
     history: [],
     pruned: true,
-  };
+  });
 }
 
 /** The JSON of a known or pruned task. */
@@ -312,17 +316,11 @@ const resultJson = (
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 
-const isInFolder = ({ task, state }: TaskView): boolean =>
-  task.body.repository.type === 'path' && state.phase.name === 'done';
-
 /** What a person did with the branch in a folder, if anything. */
-const branchFate = (view: TaskView): { readonly branchState?: 'merged' | 'deleted' } =>
-  !isInFolder(view) || view.pull === null || view.pull.state === 'open'
-    ? {}
-    : { branchState: view.pull.state === 'merged' ? 'merged' : 'deleted' };
-
-const isDismissed = (view: TaskView): boolean =>
-  !isInFolder(view) && view.pull !== null && isOfTask(view.pull) && view.pull.state === 'closed';
+function branchFate({ task, resolution }: TaskView): { readonly branchState?: 'merged' | 'deleted' } {
+  if (task.body.repository.type !== 'path' || resolution === null) return {};
+  return { branchState: resolution.state === 'merged' ? 'merged' : 'deleted' };
+}
 
 /** `seenAt`: when somebody last saw it on GitHub. It was open when the task ended. */
 const unknownSince = (state: PullFacts['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>

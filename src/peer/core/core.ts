@@ -110,11 +110,11 @@ export class Core {
   }
 
   #onPeerUp(peer: PeerId, hello: Hello, step: Step): void {
-    const { membership, leaders, adverts, sync, incompatible, pulls } = this.#machines;
+    const { membership, leaders, adverts, sync, incompatible, resolutions } = this.#machines;
     const { restarted } = membership.up(peer, hello, step);
     if (restarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.greeted(hello.advert);
-    pulls.greet(peer, hello.role === 'client', step);
+    resolutions.greet(peer, hello.role === 'client', step);
     sync.onUp(peer, step);
     incompatible.onPeerUp(peer, step);
     leaders.considerAll(step);
@@ -161,7 +161,9 @@ export class Core {
         pollers.note(command.keys);
         return step.reply(id, { type: 'polls-noted' });
       case 'pulls':
-        return this.#machines.pulls.tell(id, command.pulls, step);
+        return this.#machines.resolutions.tellPulls(id, command.pulls, step);
+      case 'resolve':
+        return this.#machines.resolutions.resolve(id, command.task, command.resolution, step);
       case 'drain':
         return drain.begin(id, step);
     }

@@ -145,6 +145,6 @@ export function takeGossip(machines: Machines, from: PeerId, gossip: ReceivedGos
     case 'watch':
       return machines.watches.learn([gossip.entry], step);
     case 'pulls':
-      return machines.pulls.learn(gossip.pulls, step);
+      return machines.resolutions.onPulls(gossip.pulls, step);
   }
 }

@@ -21,6 +21,7 @@ import { Sync } from './tasks/sync.ts';
 import { IncompatiblePeers } from './watches/incompatible-peers.ts';
 import { Pollers } from './watches/pollers.ts';
 import { Pulls } from './watches/pulls.ts';
+import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
 import { Bidder } from './worker/bidder.ts';
 import { Funds } from './worker/funds.ts';
@@ -43,6 +44,7 @@ export interface Machines extends Parts {
   readonly incompatible: IncompatiblePeers;
   readonly pollers: Pollers;
   readonly pulls: Pulls;
+  readonly resolutions: Resolutions;
   readonly sync: Sync;
   readonly adverts: Adverts;
   readonly drain: Drain;
@@ -67,7 +69,8 @@ export function assemble(config: CoreConfig, stored: Stored, tasks: readonly Tas
   const incompatible = new IncompatiblePeers(config.timing, membership);
   const pollers = new Pollers(config, membership, watches, incompatible, now.monoMs);
   const pulls = new Pulls(config.timing, catalogue, watches);
-  const pruning = new Pruning(parts, { seats, leaders, worker, bidder }, pulls);
+  const resolutions = new Resolutions(catalogue, pulls);
+  const pruning = new Pruning(parts, { seats, leaders, worker, bidder, resolutions }, pulls);
   const news = new News(parts, { seats, generations, leaders, worker, bidder, pruning });
   return {
     ...parts,
@@ -86,6 +89,7 @@ export function assemble(config: CoreConfig, stored: Stored, tasks: readonly Tas
     incompatible,
     pollers,
     pulls,
+    resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
     adverts: new Adverts(membership, worker, bidder, funds, pollers),
     drain: new Drain({ bidder, worker, seats, generations, leaders, drainMs: config.timing.drainMs }),

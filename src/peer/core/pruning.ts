@@ -14,6 +14,7 @@ import type { Entry } from './tasks/catalogue.ts';
 import { isWorkKept, isWorkLeft } from './tasks/saved-work.ts';
 import { surplusOf } from './tasks/surplus.ts';
 import type { Pulls } from './watches/pulls.ts';
+import type { Resolutions } from './watches/resolutions.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';
 
@@ -23,6 +24,7 @@ interface Holders {
   readonly leaders: Leaders;
   readonly worker: Worker;
   readonly bidder: Bidder;
+  readonly resolutions: Resolutions;
 }
 
 /** By then, all peers that are there know that a task has ended. */
@@ -65,6 +67,7 @@ export class Pruning {
       if (!isTerminal(entry.state)) continue;
       this.#holders.leaders.forget(entry.task.id, step);
       this.#holders.seats.onEnded(entry.task.id);
+      this.#holders.resolutions.store(entry, step);
       if (!continuable.has(entry)) this.#considerWork(entry, step);
       if (isToBePruned(entry, step, config.timing)) this.#prune(entry, step);
     }

@@ -162,10 +162,7 @@ export class CoreView {
 /** What other modules may read. */
 export type View = Pick<CoreView, keyof CoreView>;
 
-function taskView(
-  entry: Entry,
-  { membership, requests, pulls, config }: Pick<Machines, 'membership' | 'requests' | 'pulls' | 'config'>,
-): TaskView {
+function taskView(entry: Entry, { membership, requests, pulls, resolutions, config }: Machines): TaskView {
   const { task, state, leader, answers, progress, story } = entry;
   const generation = generationOf(task, state);
   const named = (peers: readonly PeerId[]): TaskView['electors'] =>
@@ -175,6 +172,7 @@ function taskView(
   return {
     ...{ task, state, leader, generation, electors, answers, progress, story },
     pull: pulls.of(entry),
+    resolution: resolutions.of(entry),
     stalled: stallOf(entry, electors),
     cancelPending: requests.isCancelPending(task.id),
     keptWork: saved && {

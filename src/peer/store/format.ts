@@ -3,6 +3,7 @@ import { ballotSchema, versionSchema } from '../../protocol/ballot.ts';
 import { originId } from '../../protocol/generation.ts';
 import { unavailableSchema } from '../../protocol/mesh/hello.ts';
 import { signedRecordSchema } from '../../protocol/record.ts';
+import { resolutionSchema } from '../../protocol/resolution.ts';
 import { taskStateSchema } from '../../protocol/state.ts';
 import { rankedAnswerSchema, storyEventSchema } from '../../protocol/summary.ts';
 import { tombstoneSchema } from '../../protocol/tombstone.ts';
@@ -64,6 +65,7 @@ const knowledgeSchema = z.object({
   heardAt: wallMsSchema,
   story: z.array(storyEventSchema),
   answers: z.array(rankedAnswerSchema),
+  resolution: resolutionSchema.optional(),
 });
 const submissionSchema = z.literal(true);
 const peerSchema = z.object({

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { withStatus } from '../../../src/facts/status.ts';
 import type { TaskJson } from '../../../src/facts/task-json.ts';
 import type { ControlEvent } from '../../../src/peer/control/client.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
@@ -19,7 +20,7 @@ const [samplePeer] = statusJson(new FakeService()).peers;
 export function taskAt(index: number, second: number, peers: number): TaskJson {
   const state = (['open', 'assigned', 'assigned', 'publishing', 'done'] as const)[(index + second) % 5] ?? 'open';
   const worker = state === 'open' ? null : (peerIdOf((index * 7 + second) % peers) as TaskJson['worker']);
-  return {
+  return withStatus({
     ...sample,
     id: idOf(`task ${index}`) as TaskJson['id'],
     key: `github:acme/widgets#${index}`,
@@ -29,7 +30,7 @@ export function taskAt(index: number, second: number, peers: number): TaskJson {
     worker,
     attempt: worker === null ? 0 : 1,
     progress: worker === null ? null : { at: at(second), text: `step ${second}`, costUsd: null },
-  };
+  });
 }
 
 export function largeStatus(peers: number, tasks: number): StatusJson {

@@ -4,6 +4,7 @@ import { type Input, initialState, step } from '../../../src/cli/screen/model.ts
 import { type State, selectedTask, wantedLog } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
 import { screenLines } from '../../../src/cli/screen/view.ts';
+import { withStatus } from '../../../src/facts/status.ts';
 import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { assign } from '../../../src/protocol/state.ts';
@@ -12,7 +13,8 @@ import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts'
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');
 const status = statusJson(new FakeService());
-const task = (title: string, more: Partial<TaskJson> = {}): TaskJson => ({ ...taskJson(makeView(title)), ...more });
+const task = (title: string, more: Partial<TaskJson> = {}): TaskJson =>
+  withStatus({ ...taskJson(makeView(title)), ...more });
 const begun = (title: string): TaskJson => {
   const view = makeView(title);
   return taskJson({ ...view, state: assign(view.state, beta, wallMs(nowMs - 60_000)) });
@@ -34,7 +36,7 @@ describe('the tasks', () => {
     const busy = { why: { code: 'busy', running: 1, capacity: 1 } as const, until: null, count: 1, names: ['attic'] };
     const state = stateWith(
       task('ended long ago', { state: 'failed', createdAt: '2026-03-01T05:06:06.000Z' }),
-      task('done', { state: 'done', createdAt: '2026-03-02T00:00:00.000Z' }),
+      task('done', { state: 'cancelled', createdAt: '2026-03-02T00:00:00.000Z' }),
       task('retried', {
         state: 'failed',
         retriedAs: 'f'.repeat(64) as TaskJson['id'],

@@ -4,6 +4,7 @@ import { initialState, step } from '../../../src/cli/screen/model.ts';
 import type { State } from '../../../src/cli/screen/state.ts';
 import { encode, inAscii, plainText, span } from '../../../src/cli/screen/terminal/text.ts';
 import { screenLines } from '../../../src/cli/screen/view.ts';
+import { withStatus } from '../../../src/facts/status.ts';
 import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { type StatusJson, statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { assign } from '../../../src/protocol/state.ts';
@@ -22,7 +23,7 @@ function crowded(): StatusJson {
     story: [{ at: wallMs(nowMs), by: beta, event: hostile, detail: hostile }],
   });
   const { peers, ...rest } = statusJson(new FakeService());
-  const tasks = [task, { ...taskJson(makeView('b')), state: 'failed' as const, reason: hostile }];
+  const tasks = [task, withStatus({ ...taskJson(makeView('b')), state: 'failed', reason: hostile })];
   return { ...rest, mesh: hostile, peers: peers.map((peer) => ({ ...peer, name: hostile })), tasks };
 }
 
@@ -110,11 +111,12 @@ it('a log that cannot be shown names the whole command that helps', () => {
   expect(screenLines(state).map(plainText).join('\n')).toContain('`peer restart`');
 });
 
-const keyed = (title: string, key: string, more: Partial<TaskJson> = {}): TaskJson => ({
-  ...taskJson(makeView(title)),
-  key,
-  ...more,
-});
+const keyed = (title: string, key: string, more: Partial<TaskJson> = {}): TaskJson =>
+  withStatus({
+    ...taskJson(makeView(title)),
+    key,
+    ...more,
+  });
 
 it('tasks have the number of their issue, and one that asks shows its question', () => {
   const question = 'Which green do you want?';
@@ -188,7 +190,7 @@ it('a command is never cut: it stays whole, or is left out', () => {
 });
 
 it.each([60, 80, 140, 200])('at %i columns, what to type about a failed task is shown whole', (columns) => {
-  const failed = { ...taskJson(makeView('a')), state: 'failed', reason: 'It is a long story. '.repeat(20) } as const;
+  const failed = withStatus({ ...taskJson(makeView('a')), state: 'failed', reason: 'It is a long story. '.repeat(20) });
   const lines = screenLines(stateOf({ ...crowded(), tasks: [failed] }, columns, 24)).map(plainText);
   expect(lines.join('\n')).toContain(`\`peer retry ${failed.id.slice(0, 8)}\``);
 });
@@ -261,7 +263,7 @@ it('the last line says how to follow the work again, until the screen does', () 
 
 it('a story uses the room that there is, and ends where there is none', () => {
   const reason = 'the reason of it is long. '.repeat(9).trim();
-  const failed = { ...taskJson(makeView('a')), state: 'failed' as const, reason };
+  const failed = withStatus({ ...taskJson(makeView('a')), state: 'failed' as const, reason });
   const shown = (rows: number): string =>
     screenLines(stateOf({ ...crowded(), tasks: [failed] }, 80, rows))
       .map(plainText)
@@ -271,7 +273,11 @@ it('a story uses the room that there is, and ends where there is none', () => {
 });
 
 it('a label that fills its column does not touch its text', () => {
-  const cancelled = { ...taskJson(makeView('a')), state: 'cancelled' as const, reason: 'cancelled by a person' };
+  const cancelled = withStatus({
+    ...taskJson(makeView('a')),
+    state: 'cancelled' as const,
+    reason: 'cancelled by a person',
+  });
   // On another day, the time has a date.
   const at = new Date(Date.now() - 48 * 3_600_000);
   const day = at.toDateString().slice(4, 10);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { noticeOf } from '../../../src/daemon/notify/notice.ts';
+import { withStatus } from '../../../src/facts/status.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause, DeclineGroup } from '../../../src/protocol/causes.ts';
@@ -62,7 +63,7 @@ it.each([
     json({ name: 'open' }, { stalled: { type: 'unreachable', unreachable: 2, electors: 3 } }),
   ],
   ['waits for reasons that this version does not know', waiting({ code: 'other' })],
-  ['was retried', { ...json(failed('no tests')), retriedAs: 'ab' as TaskId }],
+  ['was retried', withStatus({ ...json(failed('no tests')), retriedAs: 'ab' as TaskId })],
 ])('the user is not notified of a task that %s', (_, task) => {
   expect(noticeOf(task, null)).toBeNull();
 });

@@ -5,7 +5,6 @@ import { tellBranches } from '../../../src/daemon/watching/folder-branches.ts';
 import { needsPersonMs } from '../../../src/facts/groups.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type HostId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { endNameOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/repository.ts';
@@ -46,9 +45,9 @@ async function told({ path = folder, worker = alpha as PeerId, now = endedAt } =
   const view = makeView('a', { state }, { repository: { type: 'path', path, host: 'x' as HostId } });
   const service = new FakeService(view);
   await tellBranches(service, wallMs(now));
-  const pulls = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
-  expect(pulls).toEqual(pulls.map((pull) => ({ ...pull, ...endNameOf(view.task.id) })));
-  return pulls.map((pull) => pull.state);
+  return service.commands.flatMap((one) =>
+    one.type === 'resolve' && one.task === view.task.id ? one.resolution.state : [],
+  );
 }
 
 test.each<[string, () => unknown, readonly string[]]>([

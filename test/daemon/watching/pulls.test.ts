@@ -8,7 +8,7 @@ import type { Draft, Source } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import { endOf, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
@@ -99,9 +99,9 @@ test('nobody has to look at a failure after a stop on GitHub', async () => {
   expect(isUnsettled()).toBe(true);
   await issuesOf(service).stop(draft.key, stop);
   const [command] = service.commands;
-  if (command?.type !== 'pulls') throw new Error('the mesh was told nothing');
-  expect(command.pulls).toMatchObject([endOf(failed.task.id, 'closed', wallMs(0))].map(({ at, ...end }) => end));
-  service.views.set(failed.task.id, { ...failed, pull: command.pulls[0] ?? null });
+  if (command?.type !== 'resolve') throw new Error('the mesh was told nothing');
+  expect(command).toMatchObject({ task: failed.task.id, resolution: { state: 'dismissed' } });
+  service.views.set(failed.task.id, { ...failed, resolution: command.resolution });
   expect(isUnsettled()).toBe(false);
 });
 

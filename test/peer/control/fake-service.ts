@@ -72,6 +72,7 @@ export function makeView(
     answers: [],
     progress: null,
     pull: null,
+    resolution: null,
     story: [],
     ...more,
   };

@@ -25,6 +25,7 @@ describe('a task as JSON', () => {
       retriedAs: null,
       title: 'Fix the greeting',
       state: 'open',
+      status: 'waiting',
       reason: null,
       duplicateOf: null,
       priority: 'normal',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type HostId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { endNameOf, type PullFacts, type WatchKey } from '../../../src/protocol/watch.ts';
+import type { PullFacts, WatchKey } from '../../../src/protocol/watch.ts';
 import { type PublishScript, someCommit } from '../../sim/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, names, submitted, untilPhase } from './support.ts';
@@ -32,16 +32,19 @@ describe('the state of a pull request', () => {
     for (const name of names) expect(world.task(name, task)?.pull).toMatchObject({ state: 'open', checks: 'passed' });
   });
 
-  it('is also that of a branch in a folder', () => {
+  it('is what older peers send for a branch in a folder', () => {
     const result = { branch: 'peer/task-1', commit: someCommit, pullRequest: null };
     const world = new World(five, { publish: () => [5, { type: 'done', result, costUsd: null }] });
     world.runFor(100);
     const repository = { type: 'path', path: '/home/anna/tools', host: 'here' as HostId } as const;
     const task = submitted(world, world.submit('alpha', { repository }));
     untilPhase(world, task, 'done');
-    world.command('beta', { type: 'pulls', pulls: [facts(1, { ...endNameOf(task), state: 'merged' })] });
+    world.command('beta', {
+      type: 'pulls',
+      pulls: [facts(1, { repository: `_/${task}` as WatchKey, state: 'merged' })],
+    });
     world.runFor(200);
-    for (const name of names) expect(world.task(name, task)?.pull).toMatchObject({ state: 'merged' });
+    for (const name of names) expect(world.task(name, task)?.resolution).toMatchObject({ state: 'merged' });
   });
 
   it('is known to a client that has just joined', () => {
@@ -57,17 +60,44 @@ describe('the state of a pull request', () => {
     expect(world.task('client', task)?.pull).toMatchObject({ state: 'merged' });
   });
 
-  it('also says that a failed task was dismissed, and is known to a peer that was off', () => {
+  it('travels like a dismissal, which a peer that was off learns and then stores', () => {
     const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
     const world = new World(five, { agent: () => [[5, fails]] });
     world.runFor(100);
     const task = submitted(world, world.submit('alpha'));
     untilPhase(world, task, 'failed');
     world.kill('gamma');
-    world.command('beta', { type: 'pulls', pulls: [facts(1, { ...endNameOf(task), state: 'closed' })] });
+    const resolution = { state: 'dismissed', at: wallMs(5_000), by: 'beta' } as const;
+    world.command('beta', { type: 'resolve', task, resolution });
     world.runFor(1_000);
     world.start('gamma');
-    world.until('gamma knows it', () => world.task('gamma', task)?.pull?.state === 'closed', 5_000);
+    world.until('gamma knows it', () => world.task('gamma', task)?.resolution != null, 5_000);
+    world.runFor(10_000);
+    for (const name of names) world.kill(name);
+    world.start('gamma');
+    expect(world.task('gamma', task)?.resolution).toEqual(resolution);
+  });
+
+  it('keeps the time of a merge over a restart, and forgets a close when the pull request is opened again', () => {
+    const world = new World(five, { publish: opensPull });
+    world.runFor(100);
+    const task = submitted(
+      world,
+      world.submit('alpha', { repository: { type: 'github', owner: 'acme', name: 'tools' } }),
+    );
+    untilPhase(world, task, 'done');
+    const told = (changes: Partial<PullFacts>) => {
+      world.command('beta', { type: 'pulls', pulls: [facts(12, changes)] });
+      world.runFor(200);
+      return world.task('alpha', task)?.resolution;
+    };
+    expect(told({ state: 'closed', at: wallMs(2_000) })).toEqual({ state: 'closed', at: 2_000, by: null });
+    expect(told({ state: 'open', at: wallMs(3_000) })).toBeNull();
+    told({ state: 'merged', at: wallMs(9_000), endedAt: wallMs(4_000), endedBy: 'anna' });
+    for (const name of names) world.kill(name);
+    world.start('alpha');
+    const resolution = { state: 'merged', at: 4_000, by: 'anna' };
+    expect(world.task('alpha', task)).toMatchObject({ resolution, pull: { state: 'merged' } });
   });
 
   it('is kept for a limited number of pull requests', () => {

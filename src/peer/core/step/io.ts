@@ -6,6 +6,7 @@ import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { Member, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';
 import type { Draft, Repository, Sign, Task } from '../../../protocol/record.ts';
+import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, StoryEvent } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';
@@ -151,6 +152,8 @@ export type Command =
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
   /** The watched repositories that this PC can read. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
+  /** What a person has made of an ended task. */
+  | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
   /** The state of these pull requests, to show it to people. */
   | { readonly type: 'pulls'; readonly pulls: readonly PullFacts[] }
   /**
@@ -185,6 +188,7 @@ export type Reply =
   | { readonly type: 'is-self' }
   | { readonly type: 'polls-noted' }
   | { readonly type: 'pulls-noted' }
+  | { readonly type: 'resolved' }
   | { readonly type: 'drained' };
 
 export type PeerEvent =
@@ -353,7 +357,9 @@ export interface TaskView {
   /** Each peer's answer to the last call for bids. */
   readonly answers: readonly RankedAnswer[];
   readonly progress: Progress | null;
-  /** The state of its pull request, or of its branch in a folder. Null if no peer has told it. */
+  /** The state of its pull request. Null if it has none, or no peer has told it. */
   readonly pull: PullFacts | null;
+  /** What a person has made of it since it ended. */
+  readonly resolution: Resolution | null;
   readonly story: readonly StoryEvent[];
 }

@@ -2,6 +2,7 @@ import type { Ballot, Version } from '../../../protocol/ballot.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { DaySpend } from '../../../protocol/mesh/hello.ts';
 import type { SignedRecord } from '../../../protocol/record.ts';
+import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { RankedAnswer, StoryEvent } from '../../../protocol/summary.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
@@ -23,6 +24,8 @@ export interface StoredKnowledge {
   readonly heardAt: WallMs;
   readonly story: readonly StoryEvent[];
   readonly answers: readonly RankedAnswer[];
+  /** Older versions ignore it, so a PC can go back to them. */
+  readonly resolution?: Resolution | undefined;
 }
 
 /** An executor's usage limit. It applies until then, even after a restart. */

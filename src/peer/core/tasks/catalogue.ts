@@ -1,6 +1,7 @@
 import type { Version } from '../../../protocol/ballot.ts';
 import { generationOf } from '../../../protocol/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
+import type { Resolution } from '../../../protocol/resolution.ts';
 import { Furthest, initialState, isTerminal, type TaskState } from '../../../protocol/state.ts';
 import {
   compareMaybeStamps,
@@ -18,7 +19,7 @@ import { byText, type GenerationId, type PeerId, runIdOf, type TaskId } from '..
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
-import type { Stored } from '../step/stored.ts';
+import type { DurableRecord, Stored } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
 import { OpenTasks } from './open-tasks.ts';
 import { hasPublishedSession } from './saved-work.ts';
@@ -35,6 +36,8 @@ export interface Entry {
   readonly answers: readonly RankedAnswer[];
   readonly story: readonly StoryEvent[];
   readonly progress: Progress | null;
+  /** As it is stored. `Resolutions` may know a newer one. */
+  readonly resolution: Resolution | null;
 }
 
 /** A known task and the stamp of its state. The stamp is null if only the record is known. */
@@ -72,8 +75,8 @@ export class Catalogue {
     for (const { task, knowledge } of stored.knowledge) {
       const entry = this.#entries.get(task);
       if (entry === undefined) continue;
-      const { version, state, story, answers } = knowledge;
-      const known = { ...entry, stamp: stampOf(state, version), state, story, answers };
+      const { version, state, story, answers, resolution = null } = knowledge;
+      const known = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution };
       this.#entries.set(task, known);
       this.#notePhase(known);
     }
@@ -175,11 +178,21 @@ export class Catalogue {
     this.#notePhase(next);
     this.#revision += 1;
     const hasMoved = summary.state.generation?.id !== entry.state.generation?.id;
-    if (order > 0 && (hasMoved || isTerminal(next.state))) this.#persist(next, summary.version, step);
+    if (order > 0 && (hasMoved || isTerminal(next.state))) step.persistLazily(knowledgeOf(next, summary.version, step));
     if (order > 0) this.#moveCheckpoint(entry, next, step);
     for (const event of fresh) step.emit({ type: 'story', task: summary.task, story: event });
     step.emit({ type: 'task', task: summary.task });
     return order > 0;
+  }
+
+  /** Not lazy: this may be the only peer that knows it. */
+  resolve(id: TaskId, resolution: Resolution | null, step: Step): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined || entry.stamp === null) return;
+    const next = { ...entry, resolution };
+    this.#entries.set(id, next);
+    step.persist(knowledgeOf(next, entry.stamp.version, step));
+    step.emit({ type: 'task', task: id });
   }
 
   progress(id: TaskId, attempt: number, progress: Progress, step: Step): void {
@@ -254,6 +267,7 @@ export class Catalogue {
       answers: [],
       story: [],
       progress: null,
+      resolution: null,
     };
     this.#entries.set(task.id, entry);
     const { key } = task.body;
@@ -276,7 +290,7 @@ export class Catalogue {
     const { version, state, leader, stalled } = summary;
     const answers = summary.answers.length > 0 ? summary.answers : entry.answers;
     const progress = state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
-    return { task: entry.task, stamp: stampOf(state, version), state, leader, stalled, answers, story, progress };
+    return { ...entry, stamp: stampOf(state, version), state, leader, stalled, answers, story, progress };
   }
 
   /**
@@ -293,15 +307,17 @@ export class Catalogue {
     if (checkpoint !== null && added.length > 0)
       step.replicate(runIdOf(task.id, checkpoint.attempt), checkpoint.blob, added);
   }
-
-  #persist({ task, state, story, answers }: Entry, version: Version, step: Step): void {
-    step.persistLazily({
-      kind: 'knowledge',
-      task: task.id,
-      knowledge: { version, state, heardAt: step.wallMs, story, answers },
-    });
-  }
 }
+
+const knowledgeOf = (
+  { task, state, story, answers, resolution }: Entry,
+  version: Version,
+  step: Step,
+): DurableRecord => ({
+  kind: 'knowledge',
+  task: task.id,
+  knowledge: { version, state, heardAt: step.wallMs, story, answers, ...(resolution && { resolution }) },
+});
 
 const byPrecedence = (a: Entry, b: Entry): number =>
   b.state.furthest - a.state.furthest || a.task.body.createdAt - b.task.body.createdAt || byText(a.task.id, b.task.id);

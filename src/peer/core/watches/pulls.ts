@@ -1,9 +1,8 @@
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import type { Draft } from '../../../protocol/record.ts';
 import type { Timing } from '../../../protocol/timing.ts';
-import type { CommandId, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { endNameOf, isOfTask, type PullFacts, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
+import { type PullFacts, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, Entry } from '../tasks/catalogue.ts';
 import { hasPublishedSession, keptUntil, savedWorkOf } from '../tasks/saved-work.ts';
@@ -12,9 +11,8 @@ import type { Watches } from './watches.ts';
 type Now = Pick<Step, 'wallMs'>;
 
 /**
- * The state of the mesh's pull requests, and of its branches in folders. Pollers repeat it from time to time, so it is
- * neither stored nor synced. It is shown to people, and tells how long the session of a published task is kept for
- * follow-ups.
+ * The state of the mesh's pull requests. Pollers repeat it from time to time, so only a merge or a close is stored: see
+ * `Resolutions`. It is shown to people, and tells how long the session of a published task is kept for follow-ups.
  */
 export class Pulls {
   readonly #timing: Timing;
@@ -27,26 +25,15 @@ export class Pulls {
     this.#timing = timing;
     this.#catalogue = catalogue;
     this.#watches = watches;
+    for (const pull of catalogue.all().flatMap(storedPull)) this.#known.set(pullIdOf(pull), pull);
   }
 
-  /** This peer has polled these pull requests, so it tells all others. */
-  tell(id: CommandId, pulls: readonly PullFacts[], step: Step): void {
-    this.learn(pulls, step);
-    step.broadcast({ type: 'pulls', pulls: [...pulls] });
-    step.reply(id, { type: 'pulls-noted' });
+  all(): readonly PullFacts[] {
+    return [...this.#known.values()];
   }
 
-  /**
-   * Nobody repeats that a task was dismissed, so a new neighbour is told. A client stays for one command, and cannot wait
-   * for the rest either.
-   */
-  greet(peer: PeerId, isClient: boolean, step: Step): void {
-    const pulls = [...this.#known.values()].filter((pull) => isClient || isOfTask(pull));
-    for (let from = 0; from < pulls.length; from += Limits.pullsPerMessage)
-      step.send(peer, { type: 'pulls', pulls: pulls.slice(from, from + Limits.pullsPerMessage) });
-  }
-
-  learn(pulls: readonly PullFacts[], step: Step): void {
+  /** Returns the tasks whose pull request has changed. */
+  learn(pulls: readonly PullFacts[], step: Step): readonly Entry[] {
     const news = pulls.filter((pull) => pull.at > (this.#known.get(pullIdOf(pull))?.at ?? 0));
     const changed = new Set(news.filter((pull) => isOther(pull, this.#known.get(pullIdOf(pull)))).map(pullIdOf));
     for (const pull of news) {
@@ -57,23 +44,21 @@ export class Pulls {
       if (this.#known.size <= Limits.pulls) break;
       this.#known.delete(id);
     }
-    if (changed.size === 0) return;
-    for (const entry of this.#catalogue.all()) {
-      if (namesFor(entry).some((name) => changed.has(name))) step.emit({ type: 'task', task: entry.task.id });
-    }
+    if (changed.size === 0) return [];
+    const entries = this.#catalogue.all().filter((entry) => changed.has(idFor(entry) ?? ''));
+    for (const { task } of entries) step.emit({ type: 'task', task: task.id });
+    return entries;
   }
 
-  /** Null if no peer has told anything about the task's end. */
+  /** Null if the task has no pull request, or no peer has told its state. */
   of(entry: Entry): PullFacts | null {
-    const [first] = namesFor(entry).flatMap((name) => this.#known.get(name) ?? []);
-    return first ?? null;
+    return this.#known.get(idFor(entry) ?? '') ?? null;
   }
 
   /** Whether the task is about a pull request that people may still review. */
   isUnderReview(entry: Entry, now: Now): boolean {
     const id = idFor(entry);
-    const isPull = entry.task.body.repository.type === 'github';
-    if (id === null || !isPull || now.wallMs >= keptUntil(entry, this.#timing)) return false;
+    if (id === null || now.wallMs >= keptUntil(entry, this.#timing)) return false;
     return (this.#known.get(id)?.state ?? 'open') === 'open';
   }
 
@@ -104,15 +89,25 @@ export class Pulls {
 
 const isOther = (a: PullFacts, b: PullFacts | undefined): boolean =>
   b === undefined ||
-  (['state', 'checks', 'review', 'isStopped', 'waitsFor'] as const).some((fact) => a[fact] !== b[fact]);
+  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt'] as const).some((fact) => a[fact] !== b[fact]);
 
-const namesFor = (entry: Entry): readonly string[] =>
-  [idFor(entry), pullIdOf(endNameOf(entry.task.id))].filter((name) => name !== null);
-
-function idFor({ task, state: { phase } }: Entry): string | null {
+function pullOf({ task, state: { phase } }: Entry): Pick<PullFacts, 'repository' | 'number'> | null {
   const { repository } = task.body;
-  if (phase.name !== 'done') return null;
-  if (repository.type === 'path') return pullIdOf(endNameOf(task.id));
-  if (phase.result.pullRequest === null || repository.type !== 'github') return null;
-  return pullIdOf({ repository: watchKeyOf(repository), number: phase.result.pullRequest.number });
+  if (phase.name !== 'done' || phase.result.pullRequest === null || repository.type !== 'github') return null;
+  return { repository: watchKeyOf(repository), number: phase.result.pullRequest.number };
+}
+
+function idFor(entry: Entry): string | null {
+  const pull = pullOf(entry);
+  return pull && pullIdOf(pull);
+}
+
+/** The state of a pull request that was merged or closed before this peer started. */
+function storedPull(entry: Entry): readonly PullFacts[] {
+  const pull = pullOf(entry);
+  if (pull === null || entry.resolution === null) return [];
+  const { state, at, by } = entry.resolution;
+  if (state !== 'merged' && state !== 'closed') return [];
+  const endedBy = by === null ? {} : { endedBy: by };
+  return [{ ...pull, state, checks: null, review: null, isStopped: false, endedAt: at, ...endedBy, at }];
 }
