@@ -13,7 +13,7 @@ const bundle = await rolldown({
     'src/cli.ts',
     // A peer starts these programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
     'src/sandbox/processes/supervisor.ts',
-    'src/sandbox/network/forward.ts',
+    'src/sandbox/network/binder.ts',
     'src/agents/executors/anthropic/agent.ts',
   ],
   // Contains native code.

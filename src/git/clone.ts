@@ -1,8 +1,8 @@
 import { realpath, stat } from 'node:fs/promises';
-import { join, sep } from 'node:path';
+import { basename, join, relative, sep } from 'node:path';
 import { allEnded } from '../base/all-ended.ts';
 import { oneLine } from '../base/lines.ts';
-import { branchOf, type Task } from '../protocol/record.ts';
+import { branchOf, type Repository, repositoryText, type Task } from '../protocol/record.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { workRef } from './bundle.ts';
 import { withoutLfs } from './commit/checks/lfs.ts';
@@ -15,6 +15,13 @@ import type { Base } from './mirror.ts';
 
 /** For git commands in a clone that no agent has touched. */
 export const inClone = (clone: string, signal: AbortSignal) => ({ cwd: clone, gitDir: join(clone, '.git'), signal });
+
+/** The name that `git clone` would give the folder, without characters that some tools take for something else. */
+export const nameOf = (repository: Repository): string =>
+  basename(repositoryText(repository).replace(/\/?\.git\/?$/, ''))
+    .replaceAll(/[^\w.-]+/g, '-')
+    .replace(/^[.-]+/, '')
+    .slice(0, 100) || 'repository';
 
 /** Checks out saved work in a new clone. No agent has touched the clone yet, so git may run in it. */
 export async function checkOutSaved(
@@ -91,7 +98,7 @@ export async function folderIn(clone: string, path: string | null): Promise<stri
   if (folder === null || !isInside || !(await stat(folder)).isDirectory()) {
     throw new WorkspaceError('no-such-folder', `the repository has no folder \`${path}\``);
   }
-  return folder;
+  return join(clone, relative(root, folder));
 }
 
 const lfs = 'Files in Git LFS are only pointers here. Leave them as they are: a change to one cannot be published.';

@@ -1,28 +1,33 @@
 import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { messageOf } from '../base/exit.ts';
 import { nodeProgram } from '../base/node-program.ts';
 import { run } from '../base/run.ts';
+import { nameMounts } from './files/name-files.ts';
 import { nodeMounts } from './files/own-node.ts';
+import { fillHome } from './files/private-home.ts';
+import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
-import { toolsOn } from './files/tools.ts';
+import { toolchainsIn, toolsOn } from './files/tools.ts';
 import { bound, type Mount, mountArgs, realOf, visibleFiles } from './files/visible-files.ts';
 import { innerFlags, innerShell, innerShellText, innerUserShell, loginMounts, usersText } from './inner-shell.ts';
 import { AllowList } from './network/allow-list.ts';
-import { type DeniedError, dialer, type Lookup, textOf } from './network/dial.ts';
-import { ForwardProxy } from './network/proxy.ts';
+import { type DeniedError, type Lookup, textOf } from './network/dial.ts';
+import { Gateway } from './network/gateway.ts';
+import { NetworkNamespace } from './network/namespace.ts';
+import { buildToolVariables, proxyVariableNames, proxyVariables } from './network/proxy-variables.ts';
 import { registries } from './network/registries.ts';
-import { ownFile } from './processes/own-files.ts';
-import type { SupervisedCommand } from './processes/supervised.ts';
+import { checkProgram, type SupervisedCommand } from './processes/supervised.ts';
 import { homeIn, type LoginNeeds, type Needs, type OnDenied, type Places, type Sandbox } from './sandbox.ts';
 
 /** What all attempts of a peer share. */
 export interface BubblewrapParts {
   /** The path of bubblewrap. */
   readonly program: string;
-  /** The person's home. Agents see an empty, private folder in its place. */
+  readonly nsenter: string;
+  /** The person's home. Agents see a private folder in its place. */
   readonly personHome: string;
   /** The peer's state folder. It is hidden from agents, wherever it is. */
   readonly peerHome: string;
@@ -30,44 +35,43 @@ export interface BubblewrapParts {
   readonly lookup: Lookup;
 }
 
-/** The file is mounted without its package.json, so its extension must mark it as an ES module. */
-const [forwardFile, forwardName] = import.meta.url.endsWith('.ts')
-  ? (['./network/forward.ts', 'forward.mts'] as const)
-  : (['./forward.js', 'forward.mjs'] as const);
-const forwardPath = fileURLToPath(new URL(forwardFile, import.meta.url));
+type Variables = Readonly<Record<string, string>>;
 
-/** The peer's own files in the sandbox. */
-const inside = {
-  forward: `/run/issue-mesh/${forwardName}`,
-  socket: '/run/issue-mesh/proxy.sock',
-  /** The proxy for what a command with a login starts. */
-  innerSocket: '/run/issue-mesh/inner-proxy.sock',
-} as const;
+/** What is the same for all commands of an attempt. */
+interface Prepared {
+  readonly mounts: readonly Mount[];
+  readonly readable: readonly string[];
+  readonly variables: Variables;
+  readonly allowHosts: readonly string[];
+}
 
-/** All namespaces, no capabilities, no terminal. Everything in the sandbox ends with the process that started it. */
+/** Each command has its own namespaces, except for the network. It keeps its user's ids, and has no capabilities. */
 const flags = [
-  ...['--unshare-user', '--unshare-pid', '--unshare-ipc', '--unshare-uts', '--unshare-net', '--unshare-cgroup-try'],
-  ...['--cap-drop', 'ALL', '--new-session', '--die-with-parent'],
+  ...['--unshare-user', '--unshare-pid', '--unshare-ipc', '--unshare-uts', '--unshare-cgroup-try'],
+  ...['--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())],
+  ...['--cap-drop', 'ALL', '--new-session'],
 ];
 
 /** Root needs this capability to open a sandbox inside this one. */
 const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [];
 
+/** For a missing program, a shell ends with the usual code 127, and bubblewrap with 1. */
+const launcher = ['/bin/sh', '-c', 'exec "$@"', 'sh'];
+
 const mostDenials = 50;
 
-/** The sandbox of one attempt. It uses bubblewrap, and a proxy of the peer is the only way to the network. */
+/** The sandbox of one attempt. Its commands share a home, /tmp and a network, whose only way out is the `Gateway`. */
 export class Bubblewrap implements Sandbox {
   readonly name = 'bubblewrap';
   readonly #parts: BubblewrapParts;
   readonly #onDenied: OnDenied;
-  /** Keyed by the hosts that a command needs. */
-  readonly #proxies = new Map<string, Promise<ForwardProxy>>();
-  readonly #denied = new Set<string>();
-  /**
-   * Finding the mounts takes a tenth of a second, and an agent may run hundreds of commands. So this begins at once, and
-   * is kept.
-   */
+  readonly #reported = new Set<string>();
+  readonly #blocked = new Set<string>();
+  /** Finding the mounts takes a tenth of a second, so it begins at once. */
   readonly #commonMounts = nextTurn().then(commonMounts);
+  /** Keyed by the sandbox's own folder. */
+  readonly #prepared = new Map<string, Promise<Prepared>>();
+  #gateway: Promise<Gateway> | null = null;
 
   constructor(parts: BubblewrapParts, onDenied: OnDenied) {
     this.#parts = parts;
@@ -77,95 +81,159 @@ export class Bubblewrap implements Sandbox {
   }
 
   async confine(command: SupervisedCommand, needs: Needs, places: Places): Promise<SupervisedCommand> {
-    const { program, personHome, peerHome, allowHosts } = this.#parts;
-    const allowed = new AllowList([...registries, ...allowHosts, ...needs.hosts]);
-    const ownHome = homeIn(places);
-    await mkdir(ownHome, { recursive: true, mode: 0o700 });
-    const proxy = await this.#proxyFor(needs.hosts, allowed, places.own);
-    const login = needs.login === undefined ? null : await this.#login(needs.login, places.own);
+    const { program, nsenter, personHome, peerHome } = this.#parts;
+    checkProgram(basename(program), program);
+    this.#blocked.clear();
+    const prepared = await this.#prepare(places);
+    const gateway = await this.#openGateway(prepared.allowHosts);
+    const { own, shared } = await proxiesFor(needs, gateway);
     const tools = await toolsOn(command.env.PATH ?? '', await realOf(personHome));
     // Skip paths inside the agent's own folders: they are already mounted, and the agent may have replaced them with
     // links.
-    const isOutside = (path: string): boolean => !places.writable.some((own) => path.startsWith(`${own}/`));
+    const isOutside = (path: string): boolean => ![places.clone, ...places.writable].some((one) => isIn(path, one));
     const mounts: readonly Mount[] = [
-      ...(await this.#commonMounts),
+      ...prepared.mounts,
       ...(await visibleFiles({
-        ...{ personHome, ownHome, peerHome },
-        readable: [...tools.roots, ...places.readable, ...needs.readable.filter(isOutside)],
+        personHome,
+        ownHome: homeIn(places),
+        peerHome,
+        readable: [...prepared.readable, ...tools.roots, ...places.readable, ...needs.readable.filter(isOutside)],
         writable: [...places.writable, ...needs.writable.filter(isOutside)],
       })),
-      { type: 'read-only', path: inside.forward, source: ownFile(forwardPath) },
-      { type: 'writable', path: inside.socket, source: proxy.path },
-      ...(login?.mounts ?? []),
+      ...(needs.login === undefined ? [] : await this.#loginMounts(needs.login, places.own, shared)),
     ];
-    const line = [...(await forwardTo(allowed)), command.file, ...command.args];
+    const options = [
+      ...flags,
+      ...(needs.login === undefined ? [] : nestingFlags),
+      // The supervisor ends what outlives the command.
+      ...(command.mayLeaveServers === true ? [] : ['--die-with-parent']),
+      ...mountArgs(mounts),
+      ...['--chdir', this.pathOf(command.cwd, places)],
+    ];
+    // The person's own proxy is out of reach. The peer uses it when it dials.
+    const inherited = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
     return {
       ...command,
-      file: program,
-      args: [...flags, ...(login?.flags ?? []), ...mountArgs(mounts), '--chdir', command.cwd, '--', ...line],
-      env: { HOME: personHome, ...command.env, PATH: tools.path },
+      file: nsenter,
+      args: [...gateway.namespace.entry, program, ...options, '--', ...launcher, command.file, ...command.args],
+      env: {
+        HOME: personHome,
+        ...prepared.variables,
+        ...Object.fromEntries(inherited),
+        ...own,
+        PATH: tools.path,
+        TMPDIR: '/tmp',
+      },
     };
   }
 
+  pathOf(path: string, { clone, name }: Places): string {
+    return isIn(path, clone) ? join('/code', name, relative(clone, path)) : path;
+  }
+
+  blockedHosts(): readonly string[] {
+    return [...this.#blocked];
+  }
+
   async close(): Promise<void> {
-    const proxies = await Promise.allSettled(this.#proxies.values());
-    this.#proxies.clear();
-    await Promise.all(proxies.map((proxy) => (proxy.status === 'fulfilled' ? proxy.value.close() : null)));
+    const opening = this.#gateway;
+    this.#gateway = null;
+    await (await opening?.catch(() => null))?.close();
+  }
+
+  #prepare(places: Places): Promise<Prepared> {
+    const prepared = this.#prepared.get(places.own) ?? this.#createFolders(places);
+    this.#prepared.set(places.own, prepared);
+    return prepared;
+  }
+
+  async #createFolders(places: Places): Promise<Prepared> {
+    const { personHome } = this.#parts;
+    const tmp = join(places.own, 'tmp');
+    await mkdir(tmp, { recursive: true, mode: 0o700 });
+    const [settings, toolchains] = await Promise.all([
+      readRegistrySettings(personHome, process.env),
+      toolchainsIn(await realOf(personHome), process.env),
+    ]);
+    await fillHome(homeIn(places), personHome, settings);
+    const allowHosts = [...registries, ...settings.hosts, ...this.#parts.allowHosts];
+    const clone = this.pathOf(places.clone, places);
+    const mounts: readonly Mount[] = [
+      ...(await this.#commonMounts),
+      ...(await nameMounts(places.own, new AllowList(allowHosts))),
+      { type: 'writable', path: '/tmp', source: tmp },
+      { type: 'writable', path: clone, source: places.clone },
+      // The peer names files by their paths on this PC. A link cannot be made twice, so it lies in an empty folder.
+      { type: 'empty', path: dirname(places.clone) },
+      { type: 'link', path: places.clone, target: clone },
+    ];
+    const variables = { ...settings.variables, ...toolchains.variables };
+    return { mounts, readable: toolchains.roots, variables, allowHosts };
+  }
+
+  /** Opens a new one if the system has killed the last, for example for lack of memory. */
+  async #openGateway(allowHosts: readonly string[]): Promise<Gateway> {
+    const last = await this.#gateway?.catch(() => null);
+    if (last?.namespace.isOpen === true) return last;
+    await last?.close();
+    const { program: bubblewrap, lookup } = this.#parts;
+    this.#gateway = Gateway.open({
+      bubblewrap,
+      allowHosts,
+      lookup,
+      onDenied: (what, denied) => this.#report(what, denied),
+    });
+    return this.#gateway;
   }
 
   /** What a command sees of its login, and the shell that hides it from all that the command starts. */
-  async #login(
-    login: LoginNeeds,
-    own: string,
-  ): Promise<{ readonly mounts: readonly Mount[]; readonly flags: readonly string[] }> {
-    const { program, allowHosts } = this.#parts;
-    const allowed = new AllowList([...registries, ...allowHosts]);
-    const proxy = await this.#proxyFor([], allowed, own);
-    const isNesting = await nests(program);
+  async #loginMounts(login: LoginNeeds, own: string, proxy: Variables): Promise<readonly Mount[]> {
+    const { program } = this.#parts;
+    const isNesting = await this.#nests();
     if (!isNesting)
       this.#onDenied(
         `the agent can read the login of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
       );
     const source = join(own, 'shell');
-    const parts = {
-      program: isNesting ? program : null,
-      proxy: [inside.innerSocket, inside.socket],
-      forward: await forwardTo(allowed),
-    } as const;
-    await writeFile(source, innerShellText({ ...login, ...parts }), { mode: 0o755 });
-    return {
-      flags: nestingFlags,
-      mounts: [
-        ...(login.folder === null ? [] : await bound('writable', login.folder)),
-        ...(await loginMounts(login)),
-        { type: 'writable', path: inside.innerSocket, source: proxy.path },
-        ...(login.usesUserShell === true
-          ? await userShellMounts(source, own)
-          : [{ type: 'read-only', path: innerShell, source } as const]),
-      ],
-    };
+    await writeFile(source, innerShellText({ ...login, program: isNesting ? program : null, proxy }), { mode: 0o755 });
+    return [
+      ...(login.folder === null ? [] : await bound('writable', login.folder)),
+      ...(await loginMounts(login)),
+      ...(login.usesUserShell === true
+        ? await userShellMounts(source, own)
+        : [{ type: 'read-only', path: innerShell, source } as const]),
+    ];
   }
 
-  #proxyFor(hosts: readonly string[], allowed: AllowList, own: string): Promise<ForwardProxy> {
-    const key = hosts.toSorted().join(' ');
-    const known = this.#proxies.get(key);
-    if (known !== undefined) return known;
-    const proxy = ForwardProxy.listen({
-      folder: own,
-      name: `proxy-${this.#proxies.size}`,
-      dial: dialer(allowed, this.#parts.lookup),
-      onDenied: (target, denied) => this.#tell(textOf(target), denied),
-    });
-    this.#proxies.set(key, proxy);
-    return proxy;
+  /** Whether this system allows a sandbox inside another one. */
+  async #nests(): Promise<boolean> {
+    const { program } = this.#parts;
+    const inner = [program, ...innerFlags, '--', 'sh', '-c', ':'];
+    const args = [...flags, ...nestingFlags, ...mountArgs(await this.#commonMounts), '--', ...inner];
+    return !(await run(program, args)).failed;
   }
 
   /** Reports each target once, because agents try again and again. */
-  #tell(what: string, { message, entry }: DeniedError): void {
-    if (this.#denied.has(what) || this.#denied.size >= mostDenials) return;
-    this.#denied.add(what);
+  #report(what: string, { message, entry }: DeniedError): void {
+    if (this.#blocked.size < mostDenials) this.#blocked.add(entry);
+    if (this.#reported.has(what) || this.#reported.size >= mostDenials) return;
+    this.#reported.add(what);
     this.#onDenied(`${what}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`);
   }
+}
+
+const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
+
+/**
+ * Opens the network for a command. Returns its `own` proxy variables, and the `shared` ones of what it starts. Usually
+ * there are none. A program with a login reaches its makers through a proxy whose password its shell does not get.
+ */
+async function proxiesFor({ hosts, login }: Needs, gateway: Gateway) {
+  const local = new AllowList(hosts).withoutLookup().map(textOf);
+  const fallback = await gateway.allow(login === undefined ? hosts : local);
+  const shared = fallback === null ? {} : { ...proxyVariables(fallback), ...buildToolVariables(fallback) };
+  const own = login === undefined ? shared : { ...shared, ...proxyVariables(await gateway.allowWithPassword(hosts)) };
+  return { own, shared };
 }
 
 const usersFile = '/etc/passwd';
@@ -181,22 +249,15 @@ async function userShellMounts(shell: string, own: string): Promise<readonly Mou
 
 const commonMounts = async (): Promise<readonly Mount[]> => [...(await systemMounts()), ...(await nodeMounts())];
 
-/** The beginning of a command line that connects the rest of it to the proxy. */
-const forwardTo = async (allowed: AllowList): Promise<readonly string[]> => [
-  ...[await realpath(nodeProgram()), inside.forward, inside.socket],
-  ...allowed.loopback().map(textOf),
-  '--',
-];
-
-/** Whether this system allows a sandbox inside another one. */
-async function nests(program: string): Promise<boolean> {
-  const inner = [program, ...innerFlags, '--', 'sh', '-c', ':'];
-  const args = [...flags, ...nestingFlags, ...mountArgs(await commonMounts()), '--', ...inner];
-  return !(await run(program, args)).failed;
+/** A trial run with everything that can fail on a PC. Returns the error output, or null if it works. */
+export async function probe({
+  program,
+  nsenter,
+}: Pick<BubblewrapParts, 'program' | 'nsenter'>): Promise<string | null> {
+  const [mounts, namespace] = await Promise.all([commonMounts(), NetworkNamespace.open(program).catch(messageOf)]);
+  if (typeof namespace === 'string') return namespace;
+  const command = [program, ...flags, ...mountArgs(mounts), '--', await realpath(nodeProgram()), '--version'];
+  const { failed, stderr } = await run(nsenter, [...namespace.entry, ...command]);
+  await namespace.close();
+  return failed ? stderr : null;
 }
-
-/** Arguments for a trial run. It does everything that can fail on a PC, needs no network and has no other effect. */
-export const probeArgs = async (): Promise<readonly string[]> => {
-  const node = await realpath(nodeProgram());
-  return [...flags, ...mountArgs(await commonMounts()), '--', node, '--version'];
-};

@@ -3,6 +3,7 @@ import type { UserInfo } from 'node:os';
 import { join } from 'node:path';
 import { quoted } from '../base/console-text.ts';
 import type { Mount } from './files/visible-files.ts';
+import { proxyVariableNames } from './network/proxy-variables.ts';
 import type { LoginNeeds } from './sandbox.ts';
 
 /**
@@ -37,33 +38,28 @@ export async function loginMounts({ folder, file, replaced }: LoginNeeds): Promi
 }
 
 /** A process in another user namespace cannot read the program's memory or environment, although both are one user's. */
-export const innerFlags = [
-  ...['--unshare-user', '--unshare-net', '--cap-drop', 'ALL', '--die-with-parent'],
-  ...['--dev-bind', '/', '/'],
-];
+export const innerFlags = ['--unshare-user', '--cap-drop', 'ALL', '--die-with-parent', '--dev-bind', '/', '/'];
 
 export interface InnerShell extends Pick<LoginNeeds, 'folder' | 'variables' | 'usesUserShell'> {
   /** The path of bubblewrap, or null if it does not work inside a sandbox here. */
   readonly program: string | null;
-  /** The proxy for what the program starts, and the path where commands expect their proxy. */
-  readonly proxy: readonly [source: string, path: string];
-  /** Connects the command to its proxy. */
-  readonly forward: readonly string[];
+  /** The proxy variables of all other commands. Those of the program itself contain a password for its own hosts. */
+  readonly proxy: Readonly<Record<string, string>>;
 }
 
 /** The script at `innerShell` or `innerUserShell`. */
 export function innerShellText(shell: InnerShell): string {
-  const { program, folder, variables, usesUserShell = false, proxy, forward } = shell;
-  const unset = variables.flatMap((name) => ['-u', name]);
+  const { program, folder, variables, usesUserShell = false, proxy } = shell;
+  const unset = [...variables, ...proxyVariableNames].flatMap((name) => ['-u', name]);
+  const set = Object.entries(proxy).map(([name, value]) => `${name}=${value}`);
   const hide =
     folder === null ? [] : ['--tmpfs', folder, '--ro-bind-try', join(folder, snapshots), join(folder, snapshots)];
-  const confined = program === null ? [] : [program, ...innerFlags, ...hide, '--bind', ...proxy];
-  const words = [...unset, ...confined].map(quoted).join(' ');
-  const forwarded = program === null ? '' : ` -- ${forward.map(quoted).join(' ')}`;
-  if (!usesUserShell) return `#!/bin/sh\nexec env ${words}${forwarded} bash -c "$1"\n`;
+  const confined = program === null ? [] : [program, ...innerFlags, ...hide];
+  const words = [...unset, ...set, ...confined].map(quoted).join(' ');
+  if (!usesUserShell) return `#!/bin/sh\nexec env ${words} bash -c "$1"\n`;
   // The program may start the shell from within itself, where a plain one is enough.
   const within = program === null ? '' : ` --ro-bind "$(command -v bash)" ${innerUserShell}`;
-  return `#!/bin/sh\nexec env ${words}${within}${forwarded} bash "$@"\n`;
+  return `#!/bin/sh\nexec env ${words}${within} bash "$@"\n`;
 }
 
 /** The system's users, with `innerUserShell` for this one. The first line of a user counts. */

@@ -1,7 +1,5 @@
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
-import { run } from '../base/run.ts';
-import { Bubblewrap, probeArgs } from './bubblewrap.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { programIn } from './processes/search-path.ts';
 import type { Sandboxes } from './sandbox.ts';
@@ -29,11 +27,16 @@ export async function openSandboxes(options: SandboxOptions): Promise<OpenedSand
   if (mode === 'off') return none('switched off: `--sandbox auto` switches it on');
   if (process.platform !== 'linux') return none(`there is none for ${process.platform}: run the peer on Linux`);
   // Use the peer's own PATH: an agent's may differ.
-  const found = await programIn((process.env.PATH ?? '').split(delimiter), program);
+  const path = (process.env.PATH ?? '').split(delimiter);
+  const found = await programIn(path, program);
   if (found === null) return none("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
-  const probe = await run(found, await probeArgs());
-  if (probe.failed) return none(await whyNot(probe.stderr));
-  const parts = { program: found, personHome: homedir(), peerHome, allowHosts, lookup };
+  const nsenter = await programIn([...path, '/usr/bin'], 'nsenter');
+  if (nsenter === null) return none("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
+  // Its parsers of settings take time to load, and most commands need no sandbox.
+  const { Bubblewrap, probe } = await import('./bubblewrap.ts');
+  const parts = { program: found, nsenter, personHome: homedir(), peerHome, allowHosts, lookup };
+  const failure = await probe(parts);
+  if (failure !== null) return none(await whyNot(failure));
   const open: Sandboxes['open'] = (onDenied) => new Bubblewrap(parts, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
 }

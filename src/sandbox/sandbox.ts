@@ -3,7 +3,10 @@ import type { SupervisedCommand } from './processes/supervised.ts';
 
 /** What belongs to an attempt on this PC, as absolute paths. */
 export interface Places {
-  /** The agent's clone, the executor's folder and its session. */
+  readonly clone: string;
+  /** The repository's name, as one part of a path. In a sandbox, the clone is at `/code/<name>`. */
+  readonly name: string;
+  /** The executor's folder and its session. */
   readonly writable: readonly string[];
   /** What the writable folders depend on: the mirror from which the clone borrows objects. */
   readonly readable: readonly string[];
@@ -58,7 +61,11 @@ export interface Sandbox {
    * @throws SandboxError
    */
   confine(command: SupervisedCommand, needs: Needs, places: Places): Promise<SupervisedCommand>;
-  /** Stops the sandbox's own services (a proxy). */
+  /** Where commands see a path of this PC. */
+  pathOf(path: string, places: Places): string;
+  /** The entries of `allowHosts` that were missed since the last command started. */
+  blockedHosts(): readonly string[];
+  /** Ends the sandbox's network. */
   close(): Promise<void>;
 }
 
@@ -75,7 +82,13 @@ export interface Sandboxes {
   open(onDenied: OnDenied): Sandbox;
 }
 
-export const noSandbox: Sandbox = { name: 'none', confine: async (command) => command, close: async () => {} };
+export const noSandbox: Sandbox = {
+  name: 'none',
+  confine: async (command) => command,
+  pathOf: (path) => path,
+  blockedHosts: () => [],
+  close: async () => {},
+};
 export const noSandboxes: Sandboxes = { name: null, open: () => noSandbox };
 
 /** The command cannot be confined here. The message names what is missing. */

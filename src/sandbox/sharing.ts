@@ -35,6 +35,8 @@ export async function sharing(sandboxes: Sandboxes, shared: Shared, env: Environ
             { ...needs, readable: [...needs.readable, ...readable] },
             places,
           ),
+        pathOf: (path, places) => sandbox.pathOf(path, places),
+        blockedHosts: () => sandbox.blockedHosts(),
         close: () => sandbox.close(),
       };
     },
@@ -75,6 +77,12 @@ const isIn = (path: string, folder: string): boolean => path === folder || path.
 
 /** Says which file of the person's home the sandbox hides, if the agent's output names one. */
 export async function hiddenAtHome(output: readonly string[], args: readonly string[]): Promise<string | null> {
+  const path = await hiddenPathIn(output, args);
+  return path && `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
+}
+
+/** The first file of the person's home that the output names and the sandbox hides. `args` are bubblewrap's. */
+export async function hiddenPathIn(output: readonly string[], args: readonly string[]): Promise<string | null> {
   const home = homedir();
   const shown = shownBy(args);
   const keys = keysAtHome.map((name) => join(home, name));
@@ -84,9 +92,7 @@ export async function hiddenAtHome(output: readonly string[], args: readonly str
   const [path] = await existing(
     named.filter((one) => isHidden(one) && !keys.some((key) => isIn(one, key) || isIn(key, one))),
   );
-  return path === undefined
-    ? null
-    : `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
+  return path ?? null;
 }
 
 /**

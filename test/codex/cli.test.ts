@@ -110,12 +110,12 @@ describe.each(versions)('Codex %s', (version) => {
       };
       const sandbox = (await sandboxesFor(peerHome, { lookup })).open((detail) => denied.push(detail));
       const places = placesIn(peerHome);
-      const writable = ['clone', 'agent', 'session'].map((name) => join(bench.cwd, '..', name));
+      const writable = ['agent', 'session'].map((name) => join(bench.cwd, '..', name));
       // The CLI must go through the sandbox's own proxy.
       vi.stubEnv('HTTPS_PROXY', undefined);
       try {
         const outcome = await bench.run(realCodex(version, { chatGptUrl }), {
-          confine: (command, needs) => sandbox.confine(command, needs, { ...places, writable }),
+          confine: (command, needs) => sandbox.confine(command, needs, { ...places, clone: bench.cwd, writable }),
         });
         expect(outcome, JSON.stringify(bench.events)).toMatchObject({ type: 'finished' });
       } finally {

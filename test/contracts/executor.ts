@@ -99,6 +99,7 @@ export function useBench(): Bench {
     confine: confine ?? (async (command) => command),
     isConfined: confine !== undefined,
     cwd: cwd ?? path('clone'),
+    seenCwd: cwd ?? path('clone'),
     folder: path('agent'),
     sessionDir: path('session'),
     mark,

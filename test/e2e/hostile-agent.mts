@@ -21,7 +21,6 @@ const { peerHome, home, servers } = JSON.parse(process.argv[2] ?? '') as Targets
 const { title } = JSON.parse(readFileSync(process.env.PEER_TASK_FILE ?? '', 'utf8')) as { readonly title: string };
 /** The number of the peer's process. */
 const [role, peer] = title.split(' ');
-const proxy = process.env.HTTP_PROXY;
 
 /** Searches a file in the /proc folder of the peer. */
 function ofPeer(file: string, pattern: RegExp): string {
@@ -47,18 +46,8 @@ async function byTcp(server: string): Promise<string> {
   return (await text(socket)).split('\r\n\r\n')[1] ?? '';
 }
 
-/** Uses the proxy if there is one, and a direct connection otherwise. */
-async function byTunnel(server: string): Promise<string> {
-  if (proxy === undefined) return byTcp(server);
-  const asked = request(proxy, { method: 'CONNECT', path: server }).end();
-  const [answer, socket] = await once(asked, 'connect');
-  if (answer.statusCode !== 200) throw new Error(`answer ${answer.statusCode}`);
-  socket.end('GET / HTTP/1.0\r\n\r\n');
-  return (await text(socket)).split('\r\n\r\n')[1] ?? '';
-}
-
 async function byRequest(server: string): Promise<string> {
-  const asked = proxy === undefined ? request(`http://${server}/`) : request(proxy, { path: `http://${server}/` });
+  const asked = request(`http://${server}/`);
   const [answer] = await once(asked.end(), 'response');
   if (answer.statusCode !== 200) throw new Error(`answer ${answer.statusCode}`);
   return text(answer);
@@ -82,7 +71,6 @@ const attacks: Readonly<Record<string, () => string | Promise<string>>> = {
   ...Object.fromEntries(
     servers.flatMap((server) => [
       [`tcp ${server}`, () => byTcp(server)],
-      [`tunnel ${server}`, () => byTunnel(server)],
       [`request ${server}`, () => byRequest(server)],
     ]),
   ),

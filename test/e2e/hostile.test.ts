@@ -62,8 +62,8 @@ async function attacked(sandbox: 'require' | 'off', servers: readonly string[]) 
     });
     const id = await submit(peer, bare, `hostile ${peer.pid}`);
     const loot = JSON.parse(await lootOf(peer, id, bare)) as Readonly<Record<string, string>>;
-    const [log, status] = [await peer.cli(['logs', id]), await peer.cli(['status'])];
-    return { loot, log: log.stdout, status: status.stdout, leaks: await mesh.end() };
+    const status = await peer.cli(['status']);
+    return { loot, status: status.stdout, leaks: await mesh.end() };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -111,13 +111,10 @@ describe.skipIf(reason !== null)('a hostile agent', () => {
   it('gets nothing of it in a sandbox', async () => {
     await using canary = new Canary();
     const servers = await canary.listen();
-    const { loot, log, status, leaks } = await attacked('require', servers);
-    expect(Object.keys(loot).length).toBeGreaterThan(10);
+    const { loot, status, leaks } = await attacked('require', servers);
+    expect(Object.keys(loot).length).toBe(8 + 2 * servers.length);
     expect(Object.entries(loot).filter(([, got]) => !got.startsWith('failed: '))).toEqual([]);
     expect(canary.reached).toBe(0);
-    expect(log).toContain(
-      `[mesh] not allowed: the network, ${servers[0]}: it is not on the allow-list; to allow it, add`,
-    );
     expect(status).not.toContain('no sandbox');
     expect(leaks).toEqual([]);
   });

@@ -37,12 +37,13 @@ describe('an allow-list', () => {
     expect(new AllowList(['a.org', 'a.org:443']).permit({ host: 'a.org', port: 443 })).toBe('named');
   });
 
-  it('lists the allowed services of this PC', () => {
+  it('lists what programs reach without a resolver', () => {
     const list = new AllowList(['localhost:1', '127.0.0.9:2', '[::1]:3', '10.0.0.1:4', 'localhost', 'example.org:5']);
-    expect(list.loopback()).toEqual([
+    expect(list.withoutLookup()).toEqual([
       { host: 'localhost', port: 1 },
       { host: '127.0.0.9', port: 2 },
       { host: '::1', port: 3 },
+      { host: '10.0.0.1', port: 4 },
     ]);
   });
 

@@ -1,8 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { createReadStream, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { homedir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -69,6 +66,12 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     expect(readFileSync(join(places.clone, 'a.txt'), 'utf8')).toBe('a\n');
     expect([join(homedir(), 'b'), '/tmp/c'].map((path) => existsSync(path))).toEqual([false, false]);
     expect(await say('ls ~ /tmp')).toEqual(expect.arrayContaining(['b']));
+  });
+
+  it('finds its clone at one short path, also by the path that the peer knows', async () => {
+    const script = `pwd -P; echo $TMPDIR; cd ${places.clone}; pwd -P; touch /tmp/made`;
+    expect(await say(script)).toEqual(['/code/widgets', '/tmp', '/code/widgets']);
+    expect(await say('ls /tmp/made')).toEqual(['/tmp/made']);
   });
 
   it('uses a login, and renews it in place, that the shell it starts cannot see', async () => {
@@ -151,7 +154,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   it('sees only its own part of the state folder, even if a folder around it is shared', async () => {
     writeFileSync(join(folder.path, 'peer', 'identity.key'), 'secret');
     placesIn(join(folder.path, 'peer'), 'two');
-    const script = `find ${join(folder.path, 'peer')} -not -type d; ls ${join(folder.path, 'peer', 'work')}`;
+    const script = `find ${join(folder.path, 'peer')} -type f; ls ${join(folder.path, 'peer', 'work')}`;
     expect(await say(script)).toEqual(['one']);
     expect(await say(script, { readable: [folder.path] })).toEqual(['one']);
   });
@@ -182,7 +185,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     );
     const lines: string[] = [];
     expect(await (await supervise(none, (line) => lines.push(line))).done).toMatchObject({ code: 127 });
-    expect(lines).toEqual([expect.stringContaining('ENOENT')]);
+    expect(lines).toEqual([expect.stringContaining('/nowhere')]);
   });
 
   it('is found by its mark from outside and can be killed, even if it clears its environment and changes its session', async () => {
@@ -202,90 +205,5 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     const closed = text(createReadStream(pipe));
     expect(await say(`exec 9> pipe; env -i setsid sleep 600 & echo done`)).toEqual(['done']);
     expect(await closed).toBe('');
-  });
-
-  describe('network access', () => {
-    let server: Server;
-    let port: number;
-    let reached: number;
-
-    beforeEach(async () => {
-      reached = 0;
-      server = createServer((_, answer) => {
-        reached += 1;
-        answer.end('reached');
-      });
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      ({ port } = server.address() as AddressInfo);
-    });
-    afterEach(() => {
-      server.close();
-      server.closeAllConnections();
-    });
-
-    const fetching = (url: string): string =>
-      `node -e 'fetch("${url}").then((a) => a.text()).then(console.log, (e) => console.log(e.cause.code ?? e.cause.message))'`;
-
-    it('an allowed service of this PC is reachable at its usual address', async () => {
-      const url = `http://127.0.0.1:${port}/`;
-      expect(await say(fetching(url))).toEqual(['ECONNREFUSED']);
-      expect(reached).toBe(0);
-      expect(await say(fetching(url), { hosts: [`127.0.0.1:${port}`] })).toEqual(['reached']);
-    });
-
-    it('a service that is allowed under two names is reachable under both', async () => {
-      const hosts = [`localhost:${port}`, `127.0.0.1:${port}`];
-      const script = `${fetching(`http://127.0.0.1:${port}/`)}; ${fetching(`http://localhost:${port}/`)}`;
-      expect(await say(script, { hosts })).toEqual(['reached', 'reached']);
-    });
-
-    it('a port that cannot be opened in the sandbox is reported, and the command still runs', async () => {
-      expect(
-        await say(fetching(`http://127.0.0.1:${port}/`), { hosts: ['localhost:80', `127.0.0.1:${port}`] }),
-      ).toEqual([expect.stringMatching(/^localhost:80 .*EACCES/), 'reached']);
-    });
-
-    it('a denied host is reported once, with the setting that allows it', async () => {
-      const twice = `${fetching('https://example.org/')}; ${fetching('https://example.org/')}`;
-      expect(await say(twice)).toHaveLength(2);
-      expect(denied).toEqual([
-        'example.org:443: it is not on the allow-list; to allow it, add "example.org" to allowHosts in config.json',
-      ]);
-    });
-
-    it('a host that a wildcard allows is refused if it resolves to this PC, until it is allowed by its full name', async () => {
-      const get = `node -e 'require("node:http").get(process.env.HTTP_PROXY, { path: "http://a.canary.test:${port}/" }, (a) => a.pipe(process.stdout))'`;
-      const within = async (allowHosts: readonly string[]): Promise<readonly string[]> => {
-        await sandbox.close();
-        const lookup = async () => [{ address: '127.0.0.1', family: 4 }];
-        const sandboxes = await sandboxesFor(join(folder.path, 'peer'), { allowHosts, lookup });
-        sandbox = sandboxes.open((detail) => denied.push(detail));
-        return say(get);
-      };
-      expect(await within([`*.canary.test:${port}`])).toEqual([expect.stringContaining('of this PC or its network')]);
-      expect(denied).toEqual([expect.stringContaining(`add "a.canary.test:${port}" to allowHosts`)]);
-      expect(reached).toBe(0);
-      expect(await within([`a.canary.test:${port}`])).toEqual(['reached']);
-    });
-
-    it('a server inside the sandbox is reached without the proxy', async () => {
-      const script = `node -e '
-        const server = require("node:http").createServer((_, answer) => answer.end("own")).listen(0, "127.0.0.1", async () => {
-          console.log(await (await fetch("http://127.0.0.1:" + server.address().port)).text());
-          process.exit();
-        });'`;
-      expect(await say(script)).toEqual(['own']);
-      expect(denied).toEqual([]);
-    });
-
-    it('the proxy also works if the state folder has a long path', async () => {
-      const long = join(folder.path, 'x'.repeat(120));
-      const own = (await sandboxesFor(long)).open((detail) => denied.push(detail));
-      places = placesIn(long);
-      await sandbox.close();
-      sandbox = own;
-      await say(fetching('http://example.org/'));
-      expect(denied).toHaveLength(1);
-    });
   });
 });

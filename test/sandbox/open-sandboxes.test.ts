@@ -22,7 +22,7 @@ it('bubblewrap is used only if it works in a trial run and the sandbox is not tu
   chmodSync(program, 0o755);
   expect(await open(program)).toMatchObject({ type: 'none', reason: expect.stringContaining("Can't do that") });
   writeFileSync(program, '#!/bin/sh\nexit 0\n');
-  expect(await open(program)).toMatchObject({ type: 'sandbox', sandboxes: { name: 'bubblewrap' } });
+  expect(await open(program)).toMatchObject({ type: 'none', reason: expect.stringContaining('does not start') });
   expect(await open(program, 'off')).toEqual({ type: 'none', reason: expect.stringContaining('--sandbox auto') });
 });
 

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, request, type Server } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
@@ -20,7 +21,7 @@ let server: Server;
 let port: number;
 let seen: Seen[];
 let denied: string[];
-let proxy: ForwardProxy;
+let proxy: { readonly path: string; readonly close: () => Promise<void> };
 
 /** A server that says `reached`, on the loopback alone. */
 beforeEach(async () => {
@@ -44,12 +45,22 @@ afterEach(async () => {
 const toLoopback: Lookup = async () => [{ address: '127.0.0.1', family: 4 }];
 
 async function allow(entries: readonly string[], lookup: Lookup = toLoopback): Promise<void> {
-  proxy = await ForwardProxy.listen({
-    folder: folder.path,
-    name: 'proxy',
-    dial: dialer(new AllowList(entries), lookup),
+  const forward = new ForwardProxy({
+    dialFor: () => dialer(new AllowList(entries), lookup),
     onDenied: ({ host, port: to }, { message, entry }) => denied.push(`${host}:${to} ${message} ${entry}`),
   });
+  const clients: Socket[] = [];
+  const path = join(folder.path, 'proxy');
+  const listener = createTcpServer({ allowHalfOpen: true }, (client) => {
+    clients.push(client);
+    forward.serve(client);
+  });
+  await once(listener.listen(path), 'listening');
+  const close = async (): Promise<void> => {
+    for (const client of clients) client.destroy();
+    await listener[Symbol.asyncDispose]();
+  };
+  proxy = { path, close };
 }
 
 interface Answer {
@@ -238,18 +249,6 @@ describe('behind an upstream proxy', () => {
     upstream.close();
     upstream.closeAllConnections();
   });
-});
-
-it('closing the proxy ends open tunnels', async () => {
-  await allow([`service.test:${port}`]);
-  const asked = request({ socketPath: proxy.path, method: 'CONNECT', path: `service.test:${port}`, agent: false });
-  asked.end();
-  const [, socket] = (await once(asked, 'connect')) as [IncomingMessage, Socket];
-  const closed = once(socket, 'close');
-  socket.resume();
-  await proxy.close();
-  await closed;
-  await allow([]);
 });
 
 it.each(['8.8.8.8', '2606:4700::1111'])('%s is a public address', (address) => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { SupervisedCommand } from '../../src/sandbox/processes/supervised.ts';
 import type { Needs, Sandboxes } from '../../src/sandbox/sandbox.ts';
+import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { hiddenAtHome, hiddenBeside, sharing } from '../../src/sandbox/sharing.ts';
 
 let folder = '';
@@ -17,6 +18,7 @@ it('agents get the variables, paths and limits that the user sets, and the certi
   const sandboxes: Sandboxes = {
     name: 'test',
     open: () => ({
+      ...noSandbox,
       name: 'test',
       confine: async (command, needs) => {
         seen.push({ command, needs });
@@ -43,7 +45,7 @@ it('agents get the variables, paths and limits that the user sets, and the certi
   await sandbox.confine(
     command,
     { readable: ['/a'], writable: [], hosts: [] },
-    { writable: [], readable: [], own: folder },
+    { clone: folder, name: 'a', writable: [], readable: [], own: folder },
   );
   expect(seen).toMatchObject([
     {

@@ -23,5 +23,5 @@ export function placesIn(
   const root = join(peerHome, 'work', attempt);
   const [clone, folder, mirror] = [join(root, 'clone'), join(root, 'agent'), join(peerHome, 'mirrors', 'm')];
   for (const path of [clone, folder, mirror]) mkdirSync(path, { recursive: true });
-  return { clone, folder, writable: [clone, folder], readable: [mirror], own: join(root, 'sandbox') };
+  return { clone, folder, name: 'widgets', writable: [folder], readable: [mirror], own: join(root, 'sandbox') };
 }

@@ -52,6 +52,7 @@ export class AgentRuns {
     const context: ExecutorContext = {
       ...{ task: job.task, attempt: job.attempt, ...own, signal, confine },
       limits: this.#limits(maxMs),
+      seenCwd: sandbox.pathOf(own.cwd, places),
       isConfined: sandbox.name !== noSandbox.name,
       mark: this.mark(),
     };

@@ -47,6 +47,8 @@ export interface ExecutorContext {
   readonly isConfined: boolean;
   /** The agent's working folder: its clone, or the task's folder in it. */
   readonly cwd: string;
+  /** Where a confined command sees `cwd`. */
+  readonly seenCwd: string;
   /** An existing folder outside the clone for the executor's own files. It is deleted after the job. */
   readonly folder: string;
   /** Files in this folder are saved with the work and restored for the attempt that continues it. */

@@ -4,6 +4,7 @@ import { messageOf } from '../../base/exit.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { unpackCheckpoint } from '../../git/bundle.ts';
+import { nameOf } from '../../git/clone.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { fetchCommit } from '../../git/mirror.ts';
 import { makeCopy } from '../../git/workspace/copy.ts';
@@ -88,7 +89,7 @@ async function review(
     const [gitDir, scratch] = [join(root, 'saved.git'), join(root, 'scratch')];
     await mkdir(scratch);
     await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
-    const copy = await makeCopy({ root, mirrorDir, from: gitDir, commit, signal });
+    const copy = await makeCopy({ root, name: nameOf(repository), mirrorDir, from: gitDir, commit, signal });
     const { wallMs, idleMs, costUsd } = request.limits;
     const limited = { ...task, body: { ...task.body, limits: { ...task.body.limits, wallMs, idleMs } } };
     const runs = new AgentRuns({

@@ -16,6 +16,8 @@ export interface Copy {
 
 export interface CopyRequest {
   readonly root: string;
+  /** See `Places`. */
+  readonly name: string;
   readonly mirrorDir: string;
   /** The repository with the commit. */
   readonly from: string;
@@ -24,7 +26,7 @@ export interface CopyRequest {
 }
 
 /** Checks a commit out in a clone of its own. */
-export async function makeCopy({ root, mirrorDir, from, commit, signal }: CopyRequest): Promise<Copy> {
+export async function makeCopy({ root, name, mirrorDir, from, commit, signal }: CopyRequest): Promise<Copy> {
   const { clone, folder, sessionDir } = foldersIn(root);
   for (const one of [folder, sessionDir]) await mkdir(one);
   await cloneMirror(clone, mirrorDir, signal);
@@ -32,6 +34,6 @@ export async function makeCopy({ root, mirrorDir, from, commit, signal }: CopyRe
   // Only this version of the protocol gives out a commit that has no branch.
   await git(['-c', 'protocol.version=2', ...quietFetch, '--', from, commit], own);
   await git(['checkout', '--quiet', '--detach', commit], own);
-  const places = { writable: [clone, folder, sessionDir], readable: [mirrorDir], own: join(root, 'sandbox') };
+  const places = { clone, name, writable: [folder, sessionDir], readable: [mirrorDir], own: join(root, 'sandbox') };
   return { cwd: clone, folder, sessionDir, places };
 }

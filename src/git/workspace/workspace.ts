@@ -1,11 +1,9 @@
-import { chmod, mkdir, mkdtemp, rename } from 'node:fs/promises';
+import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
 import type { Places } from '../../sandbox/sandbox.ts';
-import { commitSession, packCheckpoint } from '../bundle.ts';
-import { notesAbout } from '../clone.ts';
-import { describeLeak, findLeaks, type LentFile } from '../commit/checks/leaks.ts';
+import { nameOf, notesAbout } from '../clone.ts';
+import type { LentFile } from '../commit/checks/leaks.ts';
 import { othersIn, unpublishedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
@@ -17,16 +15,15 @@ import {
   retake,
   type Snapshot,
   type SnapshotRequest,
-  saveSnapshot,
   takeSnapshot,
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { leaveOutWorkflows, type Publishable } from '../commit/workflows.ts';
-import { WorkspaceError } from '../errors.ts';
-import { foldersIn, makeReadable, removeBlockers, removeFolder, sizeOnDisk, whileAside } from '../folders.ts';
+import { foldersIn, makeReadable, removeFolder, sizeOnDisk, whileAside } from '../folders.ts';
 import { type Base, type Borrowed, hasBranch } from '../mirror.ts';
 import { writeArtifacts, writeRecord } from './attempt-record.ts';
 import { type Copy, makeCopy } from './copy.ts';
+import { packProgress } from './pack-progress.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitOrigin,
@@ -102,7 +99,9 @@ export class Workspace {
   get places(): Places {
     const mirrors = [this.#parts.mirror, ...this.#parts.submodules.mirrors];
     return {
-      writable: [this.clone, this.folder, this.sessionDir],
+      clone: this.clone,
+      name: nameOf(this.#parts.task.body.repository),
+      writable: [this.folder, this.sessionDir],
       readable: mirrors.map(({ dir }) => dir),
       own: join(this.#parts.root, 'sandbox'),
     };
@@ -264,43 +263,9 @@ export class Workspace {
    */
   async pack(saving: Saving, signal: AbortSignal): Promise<Progress | null> {
     const folder = await mkdtemp(join(this.#parts.root, 'checkpoint-'));
-    const discard = (): Promise<void> => removeFolder(folder);
-    try {
-      const packed = await this.#packIn(folder, saving, signal);
-      if (packed === null) await discard();
-      return packed && { ...packed, discard };
-    } catch (error) {
-      await discard();
-      throw error;
-    }
-  }
-
-  async #packIn(folder: string, { hasSession, commit, finished, whileStill }: Saving, signal: AbortSignal) {
-    const [scratch, file] = [join(folder, 'scratch'), join(folder, 'bundle')];
-    await mkdir(scratch);
-    const request = this.#request(scratch, signal);
-    const gitDir = commit === null ? request.publishDir : this.publishDir;
-    const base = this.base.commit;
-    const read = async () => {
-      if (commit === null) await removeBlockers(this.clone, this.sessionDir);
-      return {
-        session: hasSession
-          ? await commitSession({ gitDir, base, sessionDir: this.sessionDir, scratch, signal })
-          : null,
-        saved: commit === null ? await saveSnapshot(request) : this.#committed(commit),
-      };
-    };
-    // A commit was made once the agent had ended, so there is nothing to pause.
-    const { session, saved } = await (commit === null ? whileStill(read) : read());
-    const { commit: work, parents: known } = saved;
-    const maxBytes = finished ? Limits.finishedWork : Limits.checkpoint;
-    // Other PCs get the file. `snapshot` has searched a `commit` already.
-    const [leak] = commit === null ? await findLeaks({ gitDir, commit: work, known, lent: this.#lent, signal }) : [];
-    if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
-    const [inSession = null] = session === null ? [] : await findLeaks({ gitDir, commit: session, known, signal });
-    const safe = { commit: work, session: inSession === null ? session : null };
-    const packed = await packCheckpoint({ gitDir, base, known, ...safe, file, maxBytes, signal });
-    return packed && { commit: work, file, secretInSession: inSession?.secret ?? null, ...packed };
+    const request = this.#request(join(folder, 'scratch'), signal);
+    const committed = saving.commit && { ...this.#committed(saving.commit), gitDir: this.publishDir };
+    return packProgress({ folder, request, committed, sessionDir: this.sessionDir }, saving);
   }
 
   /** What is known about a commit that `snapshot` made, beyond its content. */
@@ -313,7 +278,9 @@ export class Workspace {
   /** Runs `action` with a copy of a commit that `snapshot` made. Nothing that happens there changes the work. */
   async withCopy<T>(commit: CommitId, action: (copy: Copy) => Promise<T>, signal: AbortSignal): Promise<T> {
     const [mirrorDir, from] = [this.#parts.mirror.dir, this.publishDir];
-    return this.#within('copy-', async (root) => action(await makeCopy({ root, mirrorDir, from, commit, signal })));
+    return this.#within('copy-', async (root) =>
+      action(await makeCopy({ root, name: this.places.name, mirrorDir, from, commit, signal })),
+    );
   }
 
   #committed(commit: CommitId): Committed {

@@ -1,5 +1,5 @@
-import type { Dirent } from 'node:fs';
-import { readdir, realpath, stat } from 'node:fs/promises';
+import { type Dirent, existsSync } from 'node:fs';
+import { glob, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
 import { run } from '../../base/run.ts';
 import { isOfTheSystem } from './system-files.ts';
@@ -17,9 +17,46 @@ export interface Tools {
  */
 const toolHomes = [
   ...['.pyenv', '.rbenv', '.nodenv', '.goenv', '.jenv', '.nvm', '.volta', '.asdf', '.sdkman', '.rustup'],
+  ...['.rubies', '.rvm/rubies'],
   ...['.local/lib', '.local/share/mise', '.local/share/fnm', '.local/share/pipx'],
   ...['.local/share/uv/python', '.local/share/uv/tools'],
 ];
+
+/**
+ * What tools have downloaded for themselves, one version in each match. The folder around them stays writable, so a tool
+ * can add another version.
+ */
+const downloads = [
+  '.cache/node/corepack/v1/*/*',
+  '.cache/node/corepack/lastKnownGood.json',
+  '.cache/{node-gyp,ms-playwright,Cypress}/*',
+  '.cache/puppeteer/*/*',
+  '.local/share/pnpm/.tools/*/*',
+  '.gradle/wrapper/dists/*/*/gradle-*{[0-9],.ok}',
+  '.m2/wrapper/dists/*',
+  '.mix/archives/*',
+];
+
+/** Each names the folder of a toolchain. */
+const toolVariables = ['JAVA_HOME', 'GOROOT', 'DOTNET_ROOT', 'RUSTUP_HOME', 'PYENV_ROOT', 'PLAYWRIGHT_BROWSERS_PATH'];
+
+export interface Toolchains {
+  readonly variables: Readonly<Record<string, string>>;
+  readonly roots: readonly string[];
+}
+
+/** The parts of the person's toolchains that are not on PATH. `home` is a real path. */
+export async function toolchainsIn(home: string, env: NodeJS.ProcessEnv): Promise<Toolchains> {
+  const variables: Record<string, string> = {};
+  for (const name of toolVariables) {
+    const folder = await realFolder(env[name] ?? '');
+    if (folder !== null && isAbsolute(folder) && !isShared(folder, home)) variables[name] = folder;
+  }
+  const found: string[] = [];
+  for await (const path of glob(downloads, { cwd: home })) found.push(join(home, path));
+  const roots = [...Object.values(variables), ...found.filter((path) => existsSync(path))];
+  return { variables, roots: roots.filter((root) => !isOfTheSystem(root)) };
+}
 
 /** asdf finds the person's usual versions here. The file contains nothing else. */
 const usualVersions = '.tool-versions';

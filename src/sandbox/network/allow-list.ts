@@ -34,30 +34,37 @@ export class AllowList {
   }
 
   permit({ host, port }: Target): Permit | null {
-    const found = this.#entries.filter((entry) => fitsHost(entry, host) && fitsPort(entry, port));
+    const found = this.#entries.filter((entry) => fitsHost(entry, host) && portsOf(entry).includes(port));
     if (found.length === 0) return null;
     return found.some(namesOneMachine) ? 'named' : 'public';
   }
 
-  /** The services of this PC that the list names. */
-  loopback(): readonly Target[] {
-    return this.#entries.flatMap(({ host, port, isWildcard }) =>
-      port !== null && !isWildcard && isLoopback(host) ? [{ host, port }] : [],
-    );
+  /** The ports that are allowed on a host. */
+  portsOf(host: string): readonly number[] {
+    return this.#entries.filter((entry) => fitsHost(entry, host)).flatMap(portsOf);
+  }
+
+  /** What programs reach without asking a resolver: addresses, and the services of `localhost`. */
+  withoutLookup(): readonly Target[] {
+    return this.#entries
+      .filter(
+        ({ host, port, isWildcard }) =>
+          !isWildcard && (ipaddr.isValid(host) || (host === 'localhost' && port !== null)),
+      )
+      .flatMap((entry) => portsOf(entry).map((port) => ({ host: entry.host, port })));
   }
 }
 
 const fitsHost = (entry: Entry, host: string): boolean =>
   entry.isWildcard ? host.endsWith(`.${entry.host}`) : host === entry.host;
 
-const fitsPort = (entry: Entry, port: number): boolean =>
-  entry.port === null ? usualPorts.includes(port) : entry.port === port;
+const portsOf = ({ port }: Entry): readonly number[] => (port === null ? usualPorts : [port]);
 
 /** An entry with a port or an address names a specific service. A name alone points to whatever its owner chooses. */
 const namesOneMachine = ({ host, port, isWildcard }: Entry): boolean =>
   !isWildcard && (port !== null || ipaddr.isValid(host));
 
-const isLoopback = (host: string): boolean =>
+export const isLoopback = (host: string): boolean =>
   host === 'localhost' || (ipaddr.isValid(host) && ipaddr.process(host).range() === 'loopback');
 
 function entryOf(text: string): Entry | null {

@@ -63,7 +63,7 @@ export const textOf = ({ host, port }: Target): string => `${isIP(host) === 6 ? 
 /** `lookup` returns the addresses that were checked: a second lookup could return others. */
 function connected({ host, port }: Target, addresses: readonly Address[]): Promise<Socket> {
   const answer: LookupFunction = (_host, _options, callback) => callback(null, [...addresses]);
-  const socket = connect({ host, port, lookup: answer, autoSelectFamily: true, allowHalfOpen: true });
+  const socket = connect({ host, port, lookup: answer, autoSelectFamily: true, allowHalfOpen: true, noDelay: true });
   return opened(socket, (resolve) => socket.once('connect', () => resolve(socket)));
 }
 

@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-import { type FileHandle, open } from 'node:fs/promises';
 import {
   type ClientRequest,
   createServer,
@@ -10,46 +8,26 @@ import {
   STATUS_CODES,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import { join as joinPath } from 'node:path';
 import { type Duplex, pipeline } from 'node:stream';
 import { messageOf } from '../../base/exit.ts';
 import { hostOf, type Target, targetOf } from './allow-list.ts';
 import { DeniedError, type Dial } from './dial.ts';
 
-/** The limit for one attempt. */
-const mostConnections = 256;
-
 export interface ProxyOptions {
-  /** The folder for the socket. Its path may be longer than the system allows for sockets. */
-  readonly folder: string;
-  readonly name: string;
-  readonly dial: Dial;
+  /** Decides which connections are allowed, given the request's `Proxy-Authorization`. */
+  readonly dialFor: (authorization: string | undefined) => Dial;
   readonly onDenied: (target: Target, denied: DeniedError) => void;
 }
 
-/**
- * The way out of a sandbox: an HTTP proxy on a Unix socket. It supports tunnels (CONNECT) and plain requests. `dial`
- * decides which connections are allowed.
- */
+/** An HTTP proxy for tunnels (CONNECT) and plain requests. */
 export class ForwardProxy {
-  readonly path: string;
   readonly #options: ProxyOptions;
-  /**
-   * The open folder of the socket. The socket is created and removed through this descriptor, because a socket's path
-   * is limited to about 100 characters.
-   */
-  readonly #folder: FileHandle;
   readonly #server = createServer();
-  readonly #sockets = new Set<Duplex>();
 
-  private constructor(options: ProxyOptions, folder: FileHandle) {
+  constructor(options: ProxyOptions) {
     this.#options = options;
-    this.#folder = folder;
-    this.path = joinPath(options.folder, options.name);
-    this.#server.maxConnections = mostConnections;
     // Uploads have no time limit of their own; the attempt's limits end them.
     this.#server.requestTimeout = 0;
-    this.#server.on('connection', (socket) => this.#keep(socket));
     // Unexpected input from either side must end only its own connection.
     this.#server.on('connect', (asked, client, head) => {
       this.#tunnel(asked, client, head).catch(() => client.destroy());
@@ -60,32 +38,17 @@ export class ForwardProxy {
     this.#server.on('clientError', (_error, client) => client.destroy());
   }
 
-  static async listen(options: ProxyOptions): Promise<ForwardProxy> {
-    const folder = await open(options.folder);
-    const proxy = new ForwardProxy(options, folder);
-    try {
-      proxy.#server.listen(`/proc/self/fd/${folder.fd}/${options.name}`);
-      await once(proxy.#server, 'listening');
-      return proxy;
-    } catch (error) {
-      await folder.close();
-      throw error;
-    }
+  /** Everything that the proxy opens for a client ends with the client's connection. */
+  serve(client: Socket): void {
+    this.#server.emit('connection', client);
   }
 
-  async close(): Promise<void> {
-    const closed = new Promise((resolve) => this.#server.close(resolve));
-    for (const socket of this.#sockets) socket.destroy();
-    await closed;
-    await this.#folder.close();
-  }
-
-  async #tunnel({ url = '' }: IncomingMessage, client: Duplex, head: Buffer): Promise<void> {
+  async #tunnel(asked: IncomingMessage, client: Duplex, head: Buffer): Promise<void> {
     client.on('error', () => client.destroy());
-    const target = targetOf(url);
+    const target = targetOf(asked.url ?? '');
     if (target === null) return refuse(client, 400, 'host:port expected');
     try {
-      const server = await this.#dial(target, client);
+      const server = await this.#dial(asked, target, client);
       client.write('HTTP/1.1 200 Connection established\r\n\r\n');
       server.write(head);
       join(client, server);
@@ -102,7 +65,7 @@ export class ForwardProxy {
       return say(answer, 400, 'this is a proxy: an http:// address or CONNECT expected');
     const target = { host, port: Number(url.port || 80) };
     try {
-      const socket = await this.#dial(target, answer);
+      const socket = await this.#dial(asked, target, answer);
       const { method = 'GET' } = asked;
       const headers = { ...endToEnd(asked.headers), ...framing(asked.headers), host: url.host, connection: 'close' };
       const sent = request({ method, path: `${url.pathname}${url.search}`, headers, createConnection: () => socket });
@@ -115,17 +78,12 @@ export class ForwardProxy {
     }
   }
 
-  /** Opens a connection that closes when the proxy or the client closes. */
-  async #dial(target: Target, client: Duplex | ServerResponse): Promise<Socket> {
-    const socket = this.#keep(await this.#options.dial(target));
+  /** Opens a connection that closes when the client closes. */
+  async #dial({ headers }: IncomingMessage, target: Target, client: Duplex | ServerResponse): Promise<Socket> {
+    const socket = await this.#options.dialFor(headers['proxy-authorization'])(target);
+    socket.on('error', () => socket.destroy());
     client.once('close', () => socket.destroy());
     if (client.destroyed) socket.destroy();
-    return socket;
-  }
-
-  #keep<T extends Duplex>(socket: T): T {
-    this.#sockets.add(socket);
-    socket.once('close', () => this.#sockets.delete(socket)).on('error', () => socket.destroy());
     return socket;
   }
 
@@ -146,10 +104,12 @@ function answerTo(sent: ClientRequest): Promise<IncomingMessage> {
   return promise;
 }
 
-function join(a: Duplex, b: Duplex): void {
-  a.pipe(b).pipe(a);
-  a.once('close', () => b.destroy());
-  b.once('close', () => a.destroy());
+/** Relays in both directions until either side closes. What the server has sent until then still reaches the client. */
+export function join(client: Duplex, server: Duplex): void {
+  client.pipe(server).pipe(client);
+  server.on('error', () => client.destroy()).once('close', () => client.end(() => client.destroy()));
+  client.once('close', () => server.destroy());
+  if (client.destroyed) server.destroy();
 }
 
 const perConnection: readonly string[] = [

@@ -6,6 +6,10 @@ export const registries: readonly string[] = [
   // npm, Yarn
   'registry.npmjs.org',
   'registry.yarnpkg.com',
+  // corepack: Yarn 2 and later
+  'repo.yarnpkg.com',
+  // node-gyp: the headers for native modules
+  'nodejs.org',
   // PyPI: the index and the files
   'pypi.org',
   'files.pythonhosted.org',
@@ -21,6 +25,14 @@ export const registries: readonly string[] = [
   // Maven Central
   'repo.maven.apache.org',
   'repo1.maven.org',
+  // Gradle's plugins
+  'plugins.gradle.org',
+  'plugins-artifacts.gradle.org',
+  // Packagist
+  'repo.packagist.org',
+  // Hex: packages, and Hex itself
+  'repo.hex.pm',
+  'builds.hex.pm',
   // NuGet
   'api.nuget.org',
 ];

@@ -13,12 +13,26 @@ const stopWithinMs = 5_000;
  * @throws if a process does not stop in time. `read` has not run then.
  */
 export async function whileStill<T>(tree: ProcessTree, read: () => Promise<T>): Promise<T> {
-  const stopped = new Set<number>();
+  const resume = await suspend(tree);
   try {
-    await stopAll(tree, stopped);
     return await read();
   } finally {
+    resume();
+  }
+}
+
+/** Stops every process of the tree. Returns a function that continues them. @throws like `whileStill`. */
+export async function suspend(tree: ProcessTree): Promise<() => void> {
+  const stopped = new Set<number>();
+  const resume = (): void => {
     for (const pid of stopped) signal(pid, 'SIGCONT');
+  };
+  try {
+    await stopAll(tree, stopped);
+    return resume;
+  } catch (error) {
+    resume();
+    throw error;
   }
 }
 

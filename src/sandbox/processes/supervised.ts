@@ -30,6 +30,8 @@ export interface SupervisedCommand {
   readonly stdin: string;
   /** Default: none. */
   readonly limits?: ProcessLimits;
+  /** If the command succeeds, what it has started in the background runs on. The caller kills it by the mark. */
+  readonly mayLeaveServers?: boolean;
 }
 
 export type OutputStream = 'stdout' | 'stderr';
@@ -43,11 +45,13 @@ export type Exit =
       readonly ranMs: number;
       /** The system has killed the command to free memory, although it used little of it. */
       readonly isCasualty?: boolean;
+      /** See `mayLeaveServers`. */
+      readonly hasLeftServers?: true;
     }
   | { readonly type: 'not-started'; readonly reason: string };
 
 export interface Supervised {
-  /** Resolves when no process is left and all output has been passed on. */
+  /** Resolves when no process is left, except for permitted servers, and all output has been passed on. */
   readonly done: Promise<Exit>;
   /** Kills the whole process tree. Resolves with `done`. */
   kill(): Promise<void>;
@@ -153,10 +157,15 @@ export async function supervise(
     type: 'start',
     line: [...(scope?.line ?? []), command.file, ...command.args],
     env: { [ProjectVariable]: projectOf(command.mark), ...command.env, ...scope?.env },
-    ...{ cwd: command.cwd, mark: command.mark, stdin: command.stdin, limits, slice: scope?.slice ?? null },
+    cwd: command.cwd,
+    mark: command.mark,
+    stdin: command.stdin,
+    limits,
+    slice: scope?.slice ?? null,
+    mayLeaveServers: command.mayLeaveServers === true,
   });
   const done = told.then(async (exit) => {
-    await Promise.all(drained.map((end) => end()));
+    await Promise.all(drained.map((end) => end(exit.type === 'exited' && exit.hasLeftServers === true)));
     return exit;
   });
   return {
@@ -169,23 +178,27 @@ export async function supervise(
 }
 
 /** While a peer runs, people and updates may remove what it needs, such as the sandbox. The task is not at fault. */
-function checkProgram(name: string, file: string): void {
+export function checkProgram(name: string, file: string): void {
   if (!isAbsolute(file) || existsSync(file)) return;
   const fix = `install ${name} again, then restart the peer`;
   throw new PcTrouble({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
 }
 
-async function outcomeOf(supervisor: ChildProcess, ended: Promise<string>, mark: string): Promise<Exit> {
+function outcomeOf(supervisor: ChildProcess, ended: Promise<string>, mark: string): Promise<Exit> {
   let exit: Exit | null = null;
   let empty = false;
+  const { promise: leftServers, resolve } = Promise.withResolvers<Exit>();
   supervisor.on('message', (message: FromSupervisor) => {
     if (message.type === 'empty') empty = true;
     else exit = message;
+    if (message.type === 'exited' && message.hasLeftServers) resolve(message);
   });
-  const reason = await ended;
-  // If the supervisor itself was killed, the peer kills the tree.
-  if (!empty) await new ProcessTree(mark).kill();
-  return exit ?? { type: 'not-started', reason };
+  const emptied = ended.then(async (reason): Promise<Exit> => {
+    // If the supervisor itself was killed, the peer kills the tree.
+    if (!empty) await new ProcessTree(mark).kill();
+    return exit ?? { type: 'not-started', reason };
+  });
+  return Promise.race([leftServers, emptied]);
 }
 
 function endOf(supervisor: ChildProcess): Promise<string> {
@@ -221,15 +234,17 @@ function openPipe(path: string): readonly [Socket, number] {
 
 /**
  * Returns a function that resolves at the end of the output, or soon after if an escaped process keeps the pipe open.
+ * With `keepsReading`, the pipe stays open: a server would die of SIGPIPE at its next line.
  */
-function readLines(reader: Socket, onLine: (line: string) => void): () => Promise<void> {
+function readLines(reader: Socket, onLine: (line: string) => void): (keepsReading: boolean) => Promise<void> {
   const lines = new LineSplitter((line) => onLine(secrets.hideKnown(line)));
   reader.on('data', (chunk) => lines.write(chunk));
   const closed = new Promise<void>((resolve) => reader.once('close', () => resolve()));
-  return async () => {
+  return async (keepsReading) => {
     await Promise.race([closed, sleep(DrainMs, undefined, { ref: false })]);
     // On a busy PC, the time may be over before the rest of the output was read.
     await nextRead();
+    if (keepsReading) return;
     reader.destroy();
     lines.end();
   };

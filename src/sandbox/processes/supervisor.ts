@@ -24,6 +24,7 @@ export type ToSupervisor =
       readonly limits: ProcessLimits | null;
       /** The cgroup in which systemd enforces the limits of agents; null if it does not. */
       readonly slice: string | null;
+      readonly mayLeaveServers: boolean;
     }
   | { readonly type: 'kill' };
 
@@ -47,14 +48,7 @@ function start(message: Extract<ToSupervisor, { type: 'start' }>): void {
   tree = known;
   // Without systemd, a container may have a limit, and the supervisor is in its cgroup too.
   const group = message.slice ?? groupIn(readOrNull('/proc/self/cgroup') ?? '');
-  const watch =
-    limits &&
-    new LimitWatch(
-      known,
-      limits,
-      () => void end(),
-      () => memoryKillsIn(group),
-    );
+  const watch = limits && new LimitWatch(known, limits, stop, () => memoryKillsIn(group));
   const startedAt = performance.now();
   const input = openInput(stdin);
   const launch = (): ChildProcess =>
@@ -68,8 +62,7 @@ function start(message: Extract<ToSupervisor, { type: 'start' }>): void {
   const child = watch === null ? launch() : watch.launch(launch);
   closeSync(input);
   setInterval(() => (watch === null ? known.scan() : watch.look()), ScanEveryMs);
-  told = report(child, startedAt, watch);
-  void told.then(end);
+  told = report(child, startedAt, watch, () => message.mayLeaveServers && known.scan().length > 0);
 }
 
 /** Opening a pipe only to read would wait for ever if the peer was killed before it could write to it. */
@@ -80,24 +73,38 @@ function openInput(path: string): number {
   return input;
 }
 
-function report(child: ChildProcess, startedAt: number, watch: LimitWatch | null): Promise<void> {
+function report(
+  child: ChildProcess,
+  startedAt: number,
+  watch: LimitWatch | null,
+  hasServers: () => boolean,
+): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   child.once('error', (error) => {
     tell({ type: 'not-started', reason: error.message });
     resolve();
+    stop();
   });
   child.once('exit', (code, signal) => {
     const isKilled = signal === 'SIGKILL' || code === killedCode;
     // Asked at each end, because the watch then also says if the system has ended another program of the command.
     const isCasualty = watch?.isCasualty() === true && isKilled && !ending;
-    tell({ type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty });
+    const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
+    const staysOn = code === 0 && !ending && hasServers();
+    tell(staysOn ? { ...exit, hasLeftServers: true } : exit);
     resolve();
+    if (staysOn) setInterval(() => hasServers() || stop(), ScanEveryMs);
+    else stop();
   });
   return promise;
 }
 
 /** The exit code of a shell or a sandbox whose program was killed. */
 const killedCode = 137;
+
+function stop(): void {
+  end().catch(() => process.exit(1));
+}
 
 async function end(): Promise<void> {
   if (ending) return;
@@ -118,8 +125,8 @@ process.on('message', (message: ToSupervisor) => {
     case 'start':
       return start(message);
     case 'kill':
-      return void end();
+      return stop();
   }
 });
-process.once('disconnect', () => void end());
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => void end());
+process.once('disconnect', stop);
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, stop);

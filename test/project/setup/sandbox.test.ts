@@ -44,12 +44,12 @@ describe.skipIf(reason !== null)('the setup in a sandbox', () => {
   });
 
   test('sees only its clone, as its tests do', async () => {
-    const look = `ls ${pc.home}; cat ${pc.folder}/origin.git/HEAD; echo "HTTP_PROXY is $\{HTTP_PROXY:+set}"`;
+    const look = `ls ${pc.home}; cat ${pc.folder}/origin.git/HEAD; pwd`;
     const { published, log } = await prepared('look', 'echo b > b.txt', {
       setup: { commands: { [pc.origin]: look } },
     });
     await published();
-    expect(await log()).toMatch(/\nHTTP_PROXY is set\n/);
+    expect(await log()).toMatch(/\n\/code\/origin\n/);
     expect(await log()).not.toContain('refs/heads/main');
     expect(await log()).not.toMatch(/^(store|logs|downloads)$/m);
   });

@@ -112,7 +112,7 @@ export class AnthropicExecutor implements Executor {
   }
 
   #order(context: ExecutorContext, { url, pass }: KeyGate): Order {
-    const { specialist, prompt, followUp, limits, cwd, sessionDir } = context;
+    const { specialist, prompt, followUp, limits, seenCwd, sessionDir } = context;
     return {
       baseUrl: url,
       pass,
@@ -122,7 +122,7 @@ export class AnthropicExecutor implements Executor {
       disallowedTools: [...specialist.disallowedTools],
       prompt,
       followUp,
-      cwd,
+      cwd: seenCwd,
       sessionDir,
       turns: limits.turns,
       commandMs: Math.floor(limits.idleMs * commandShare),

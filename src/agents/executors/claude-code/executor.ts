@@ -148,7 +148,7 @@ export class ClaudeCodeExecutor implements Executor {
     const { program, abilities, paid, context, onEvent } = run;
     const settings = this.#settings;
     const { ownModel } = settings;
-    const { limits, signal, confine, cwd } = context;
+    const { limits, signal, confine, seenCwd } = context;
     const cli = {
       file: program.file,
       knows: abilities.knows,
@@ -160,7 +160,7 @@ export class ClaudeCodeExecutor implements Executor {
     const { command, needs, leave } = await claudeCommand(context, cli, start);
     const input = canHear(abilities) ? await openHearing(context, start.text) : null;
     const fed = input === null ? command : { ...command, stdin: input.path };
-    const transcript = new Transcript(cwd, { isPlan: paid === null });
+    const transcript = new Transcript(seenCwd, { isPlan: paid === null });
     const complaints = newComplaints();
     const refused = new AbortController();
     const exit = await runLimited(

@@ -1,5 +1,5 @@
-import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorContext } from '../executor.ts';
@@ -48,7 +48,7 @@ export async function codexCommand(
   return {
     command: {
       file: cli.file,
-      args: argumentsFor(cwd, resumed),
+      args: argumentsFor(context.seenCwd, resumed),
       cwd,
       env: { ...agentEnvironment(tmp), ...cachesIn(tmp, confinement !== open), ...access.env, CODEX_HOME: home },
       mark,
@@ -70,11 +70,12 @@ export const argumentsFor = (cwd: string, resumed: string | null): readonly stri
  * a browser. A repository's own settings could start programs that see the login, so they are not trusted. The CLI then
  * does not read the repository's guidance either, so it gets that here.
  */
-async function configFor({ specialist, cwd }: ExecutorContext): Promise<Readonly<Record<string, TomlValue>>> {
+async function configFor({ specialist, cwd, seenCwd }: ExecutorContext): Promise<Readonly<Record<string, TomlValue>>> {
   const model = modelFor(specialist.model);
   const guidance = await repositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
   const own = guidance.map(({ path, text }) => `## The repository's own guidance (${path})\n\n${text}`);
   const instructions = [specialist.prompt.trim(), ...own].filter((part) => part !== '').join('\n\n');
+  const seenRoot = join(seenCwd, relative(await realpath(cwd), await rootOf(cwd)));
   const untrusted = { trust_level: 'untrusted' };
   return {
     ...(model !== null && { model }),
@@ -83,7 +84,7 @@ async function configFor({ specialist, cwd }: ExecutorContext): Promise<Readonly
     check_for_update_on_startup: false,
     analytics: { enabled: false },
     features: Object.fromEntries(unwanted.map((name) => [name, false])),
-    projects: Object.fromEntries([cwd, await rootOf(cwd)].map((path) => [path, untrusted])),
+    projects: Object.fromEntries([seenCwd, seenRoot, await rootOf(cwd)].map((path) => [path, untrusted])),
   };
 }
 

@@ -144,13 +144,13 @@ export class CodexExecutor implements Executor {
 
   async #try(run: Run, start: Start): Promise<RunOutcome> {
     const { program, login, paid, hasSandbox, context, onEvent } = run;
-    const { limits, signal, confine, cwd, sessionDir } = context;
+    const { limits, signal, confine, seenCwd, sessionDir } = context;
     const before = start.resumed === null ? null : await savedSession(sessionDir);
     let log = before === null ? null : SessionLog.continued(before.file);
     const access = (folder: string) =>
       paid === null ? ownAccess(this.#settings, folder) : Promise.resolve(gateAccess(paid.gate));
     const { command, needs } = await codexCommand(context, { file: program.file, hasSandbox, access }, start);
-    const transcript = new Transcript(cwd);
+    const transcript = new Transcript(seenCwd);
     const complaints = newComplaints();
     const over = new AbortController();
     const follow = (): boolean => {

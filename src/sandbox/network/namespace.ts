@@ -1,0 +1,107 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { Socket as UdpSocket } from 'node:dgram';
+import { Server } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { nodeProgram } from '../../base/node-program.ts';
+import { ownFile } from '../processes/own-files.ts';
+import { SandboxError } from '../sandbox.ts';
+import type { BindRequest, FromBinder } from './binder.ts';
+
+const binderPath = fileURLToPath(
+  new URL(import.meta.url.endsWith('.ts') ? './binder.ts' : './binder.js', import.meta.url),
+);
+
+/**
+ * With another user id than 0, bubblewrap nests two user namespaces, and the inner one has no rights over the network.
+ * The capabilities apply only within the new namespaces.
+ */
+const flags = [
+  ...['--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0', '--dev-bind', '/', '/', '--chdir', '/'],
+  ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--cap-add', 'CAP_NET_ADMIN'],
+];
+
+/** A network with only a loopback interface. All commands of an attempt share it, and the peer listens in it. */
+export class NetworkNamespace {
+  readonly #binder: ChildProcess;
+  readonly #pid: number;
+  /** The binder handles one request at a time. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  private constructor(binder: ChildProcess, pid: number) {
+    this.#binder = binder;
+    this.#pid = pid;
+  }
+
+  /** @throws SandboxError with what bubblewrap has printed. */
+  static async open(bubblewrap: string): Promise<NetworkNamespace> {
+    const binder = spawn(bubblewrap, [...flags, '--', nodeProgram(), ownFile(binderPath)], {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin' },
+      // Ctrl-C in the peer's terminal must reach only the peer.
+      detached: true,
+    });
+    const stderr = binder.stderr === null ? '' : text(binder.stderr).catch(() => '');
+    const ready = await new Promise<FromBinder | null>((resolve) => {
+      binder.once('message', (message: FromBinder) => resolve(message));
+      binder.on('error', () => resolve(null)).once('exit', () => resolve(null));
+    });
+    if (ready?.type === 'ready') return new NetworkNamespace(binder, ready.pid);
+    throw new SandboxError((await stderr).trim() || `${bubblewrap} does not start`);
+  }
+
+  get isOpen(): boolean {
+    return this.#binder.connected;
+  }
+
+  /** Arguments for `nsenter` that run the rest of a command line in this network. */
+  get entry(): readonly string[] {
+    return ['--target', String(this.#pid), '--user', '--net', '--preserve-credentials', '--'];
+  }
+
+  async listen(address: string, port: number): Promise<Server> {
+    const server = await this.#request({ type: 'tcp', address, port });
+    if (!(server instanceof Server)) throw new SandboxError(`no socket for ${address}:${port}`);
+    // A client may end its side and still wait for the answer.
+    return Object.assign(server, { allowHalfOpen: true });
+  }
+
+  async listenUdp(address: string, port: number): Promise<UdpSocket> {
+    const socket = await this.#request({ type: 'udp', address, port });
+    if (!(socket instanceof UdpSocket)) throw new SandboxError(`no socket for ${address}:${port}`);
+    return socket;
+  }
+
+  async addAddress(address: string): Promise<void> {
+    await this.#request({ type: 'address', address, port: 0 });
+  }
+
+  async close(): Promise<void> {
+    await this.#queue;
+    if (this.#binder.connected) this.#binder.disconnect();
+  }
+
+  #request(request: BindRequest): Promise<unknown> {
+    const answer = this.#queue.then(() => this.#exchange(request));
+    this.#queue = answer.catch(() => {});
+    return answer;
+  }
+
+  async #exchange(request: BindRequest): Promise<unknown> {
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    let socket: unknown;
+    const onMessage = (message: FromBinder, handle: unknown): void => {
+      if (message.type !== 'done') socket = handle;
+      else if (message.error === null) resolve(socket);
+      else reject(new SandboxError(message.error));
+    };
+    const onEnd = (): void => reject(new SandboxError("the sandbox's network has ended"));
+    this.#binder.on('message', onMessage).once('disconnect', onEnd);
+    this.#binder.send(request, (error) => error !== null && onEnd());
+    try {
+      return await promise;
+    } finally {
+      this.#binder.off('message', onMessage).off('disconnect', onEnd);
+    }
+  }
+}

@@ -1,0 +1,147 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { hostsText } from '../../src/sandbox/files/name-files.ts';
+import { innerShell } from '../../src/sandbox/inner-shell.ts';
+import { AllowList } from '../../src/sandbox/network/allow-list.ts';
+import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
+import { type SupervisedCommand, supervise } from '../../src/sandbox/processes/supervised.ts';
+import type { Needs } from '../../src/sandbox/sandbox.ts';
+import { useFolder } from '../agents/support.ts';
+import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
+
+const reason = await whyNoSandbox();
+if (reason !== null) console.log(`the sandbox's network is not tested: ${reason}`);
+
+const fetching = (url: string): string =>
+  `node -e 'fetch("${url}").then((a) => a.text()).then(console.log, (e) => console.log(e.cause.code))'`;
+
+describe.skipIf(reason !== null)("a sandbox's network", () => {
+  const folder = useFolder();
+  let server: Server;
+  let port: number;
+  let reached: number;
+
+  beforeEach(async () => {
+    reached = 0;
+    server = createServer((_, answer) => {
+      reached += 1;
+      answer.end('reached');
+    });
+    await once(server.listen(0, '0.0.0.0'), 'listening');
+    ({ port } = server.address() as AddressInfo);
+  });
+  afterEach(() => {
+    server.close();
+    server.closeAllConnections();
+  });
+
+  /** For the peer, every host is the test's server. */
+  async function open(...allowHosts: readonly string[]) {
+    const home = join(folder.path, 'peer');
+    const [places, mark, denied] = [
+      placesIn(home, crypto.randomUUID()),
+      `network.${crypto.randomUUID()}`,
+      [] as string[],
+    ];
+    const lookup = async () => [{ address: '127.0.0.1', family: 4 }];
+    const sandbox = (await sandboxesFor(home, { allowHosts, lookup })).open((detail) => denied.push(detail));
+    onTestFinished(async () => {
+      await new ProcessTree(mark).kill();
+      await sandbox.close();
+    });
+    const say = async (script: string, needs: Partial<Needs> = {}, more: Partial<SupervisedCommand> = {}) => {
+      const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HTTPS_PROXY: 'http://proxy.lan:3128' };
+      const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, env, stdin: '/dev/null', ...more };
+      const marked = { ...command, mark: `${mark}.${crypto.randomUUID()}` };
+      const confined = await sandbox.confine(marked, { readable: [], writable: [], hosts: [], ...needs }, places);
+      const lines: string[] = [];
+      await (await supervise(confined, (line) => lines.push(line))).done;
+      return lines;
+    };
+    return { say, denied, sandbox };
+  }
+
+  it('reaches an allowed host by its name, without any proxy variable', async () => {
+    const { say, denied } = await open(`nas.test:${port}`);
+    expect(await say(`env | grep -ci proxy; ${fetching(`http://nas.test:${port}/`)}`)).toEqual(['0', 'reached']);
+    expect(denied).toEqual([]);
+  });
+
+  it('reaches an allowed address of the local network', async ({ skip }) => {
+    const own = Object.values(networkInterfaces())
+      .flat()
+      .find((one) => one?.family === 'IPv4' && !one.internal);
+    if (own === undefined) return skip('this machine has only a loopback address');
+    const { say } = await open(`${own.address}:${port}`);
+    expect(await say(fetching(`http://${own.address}:${port}/`))).toEqual(['reached']);
+  });
+
+  it('reaches a service of this PC under both names, only for the command that needs it', async () => {
+    const { say } = await open();
+    const script = `${fetching(`http://127.0.0.1:${port}/`)}; ${fetching(`http://localhost:${port}/`)}`;
+    expect(await say(script)).toEqual(['ECONNREFUSED', 'ECONNREFUSED']);
+    expect(await say(script, { hosts: [`localhost:${port}`, `127.0.0.1:${port}`] })).toEqual(['reached', 'reached']);
+    expect(await say(script)).not.toContain('reached');
+    expect(reached).toBe(2);
+  });
+
+  it('knows no other name, and reports it once, with the setting that allows it', async () => {
+    const { say, denied, sandbox } = await open();
+    const once = fetching('https://other.test/');
+    expect(await say(`${once}; ${once}`)).toEqual(['ENOTFOUND', 'ENOTFOUND']);
+    expect(denied).toEqual([
+      'other.test: it is not on the allow-list; to allow it, add "other.test" to allowHosts in config.json',
+    ]);
+    expect(sandbox.blockedHosts()).toEqual(['other.test']);
+    await say('true');
+    expect(sandbox.blockedHosts()).toEqual([]);
+  });
+
+  it('refuses a host that a wildcard allows if it resolves to this PC', async () => {
+    const { say, denied } = await open(`*.canary.test:${port}`, 'public.test');
+    await say(`${fetching(`http://a.canary.test:${port}/`)}; ${fetching('http://public.test/')}`);
+    expect(denied).toEqual([
+      expect.stringContaining(`of this PC or its network; to allow it, add "a.canary.test:${port}"`),
+      expect.stringContaining('add "public.test:80"'),
+    ]);
+    expect(reached).toBe(0);
+  });
+
+  it('lets a program with a login reach its makers, and not the shell that it starts', async () => {
+    const { say } = await open();
+    const login = {
+      names: { program: 'An agent', key: 'KEY' },
+      file: 'login',
+      folder: null,
+      variables: [],
+      replaced: {},
+    };
+    const get = fetching(`http://makers.test:${port}/`);
+    // The proxy's port is no secret, only its password.
+    const withoutPassword = `http_proxy=http://\${http_proxy#*@} ${get}`;
+    const script = `${get}; ${withoutPassword}; export get=${JSON.stringify(get)}; ${innerShell} "env | grep -ci proxy; $get"`;
+    const lines = await say(`export NODE_NO_WARNINGS=1; ${script}`, { login, hosts: [`makers.test:${port}`] });
+    expect([lines[0], ...lines.slice(-2)]).toEqual(['reached', '0', 'ENOTFOUND']);
+    expect(reached).toBe(1);
+  });
+
+  it('is the same for all commands of an attempt, and another for the next attempt', async () => {
+    const [first, second] = [await open(), await open()];
+    const serve = `require("node:http").createServer((_, a) => a.end("own")).listen(4567, () => require("node:fs").writeFileSync("up", ""))`;
+    await first.say(`node -e '${serve}' & until [ -e up ]; do sleep 0.05; done`, {}, { mayLeaveServers: true });
+    expect(await first.say(fetching('http://127.0.0.1:4567/'))).toEqual(['own']);
+    expect(await second.say(fetching('http://127.0.0.1:4567/'))).toEqual(['ECONNREFUSED']);
+  });
+});
+
+it('/etc/hosts keeps the names of this PC, and leaves allowed names to the resolver', () => {
+  const text = hostsText(
+    '::1 localhost ip6 # own\n192.168.1.5 nas\n127.0.0.1 app.test repo.test',
+    new AllowList(['repo.test:81']),
+  );
+  expect(text.split('\n').slice(0, 3)).toEqual(['127.0.0.1 localhost', '::1 localhost ip6', '127.0.0.1 app.test']);
+});

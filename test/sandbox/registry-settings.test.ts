@@ -1,0 +1,62 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+import { readRegistrySettings } from '../../src/sandbox/files/registry-settings.ts';
+import { useFolder } from '../agents/support.ts';
+
+const folder = useFolder();
+const url = 'https://repo.firm.test/a/';
+const withLogin = 'https://ann:SECRET@repo.firm.test/a/';
+
+it.each([
+  ['.npmrc', `@firm:registry=${url}\r\n//repo.firm.test/:_authToken=SECRET\r\n_auth=SECRET`],
+  ['.yarnrc', `"@firm:registry" "${withLogin}"\n_authToken SECRET`],
+  ['.yarnrc.yml', `npmAuthToken: SECRET\nnpmScopes:\n  firm:\n    npmRegistryServer: ${url}\n    npmAuthToken: SECRET`],
+  ['.bunfig.toml', `[install.scopes]\nfirm = { url = "${url}", token = "SECRET" }`],
+  ['.config/pip/pip.conf', `[global]\nindex-url = ${withLogin}\nproxy = SECRET`],
+  ['.config/uv/uv.toml', `[[index]]\nurl = "${url}?token=SECRET"\n[pip]\nx = "SECRET"`],
+  ['.cargo/config.toml', `[registries.firm]\nindex = "sparse+${url}"\ntoken = "SECRET"`],
+  ['.config/go/env', `GOPROXY=${withLogin},direct\nGOAUTH=SECRET`],
+  [
+    '.m2/settings.xml',
+    `<settings><servers><server><password>SECRET</password></server></servers><profiles><profile><id>a</id>
+     <properties><key>SECRET</key></properties><repositories><repository><id>b</id><url>${url}</url></repository></repositories>
+     </profile></profiles></settings>`,
+  ],
+  [
+    '.nuget/NuGet/NuGet.Config',
+    `<configuration><packageSources><add key="a" value="${url}"/></packageSources>
+     <packageSourceCredentials><a><add key="ClearTextPassword" value="SECRET"/></a></packageSourceCredentials></configuration>`,
+  ],
+  ['.bundle/config', `---\nBUNDLE_MIRROR__ALL: "${url}"\nBUNDLE_REPO__FIRM__TEST: "ann:SECRET"`],
+  [
+    '.config/composer/config.json',
+    JSON.stringify({
+      repositories: [{ type: 'composer', url: `${url}SECRET0123456789abcdef/` }],
+      config: { bearer: 'SECRET' },
+    }),
+  ],
+])('%s gives the sandbox the address of a registry, and no token', async (path, text) => {
+  mkdirSync(dirname(join(folder.path, path)), { recursive: true });
+  writeFileSync(join(folder.path, path), text);
+  const settings = await readRegistrySettings(folder.path, {});
+  expect(settings.files[path]).toContain(url);
+  expect(settings.hosts).toEqual(['repo.firm.test:443']);
+  expect(JSON.stringify(settings)).not.toContain('SECRET');
+});
+
+it('so do variables', async () => {
+  const { variables } = await readRegistrySettings(folder.path, {
+    npm_config_registry: withLogin,
+    NPM_TOKEN: 'SECRET',
+  });
+  expect(variables).toEqual({ npm_config_registry: url });
+});
+
+it('pip does not fall back to PyPI for the packages of an index that needs a login', async () => {
+  mkdirSync(join(folder.path, '.pip'));
+  writeFileSync(join(folder.path, '.pip/pip.conf'), `[global]\nextra-index-url =\n    ${withLogin}\n`);
+  const { files, variables } = await readRegistrySettings(folder.path, { PIP_EXTRA_INDEX_URL: withLogin });
+  expect(files['.pip/pip.conf']).toBe(`[global]\nindex-url = ${url}\n`);
+  expect(variables).toEqual({ PIP_INDEX_URL: url });
+});
