@@ -40,7 +40,7 @@ export async function run(context: Context, flags: RunFlags, last: () => Promise
   const quiet: Context = { ...context, env: { LOG_LEVEL: 'error', ...context.env }, isTerminal: false, err: () => {} };
   const { executor, command, sandbox } = await last();
   const agent = { ...(executor && { executor }), ...(command && { command }), ...(sandbox && { sandbox }) };
-  const peer = runPeer(quiet, { ...agent, ...alone }, { isAlone: true, onReady: ready.resolve });
+  const peer = runPeer(quiet, { ...agent, ...alone }, { isAlone: true, onReady: () => ready.resolve() });
   await withProgress(context, 'starting', Promise.race([ready.promise, peer]));
   let code: ExitCode = ExitCodes.done;
   let asks = false;

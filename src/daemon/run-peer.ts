@@ -7,6 +7,7 @@ import { messageOf, usageError } from '../base/exit.ts';
 import { Opened } from '../base/files/opened.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
+import { spawn } from '../base/supervisor.ts';
 import { checkToken, hasLogin, type TokenCheck } from '../github/api/access.ts';
 import { type Extras, noExtras } from '../peer/control/app.ts';
 import { serveControl } from '../peer/control/server.ts';
@@ -53,7 +54,8 @@ const gitHubMs = 3_000;
 export interface PeerHost {
   /** For `peer run`: connect to no other PC and watch no repository, and the host handles signals. */
   readonly isAlone: boolean;
-  readonly onReady: () => void;
+  /** `crash` hands over the work, and lets `runPeer` throw the error. */
+  readonly onReady: (crash: (error: unknown) => void) => void;
 }
 
 /** Runs a peer in this process until it is stopped. Returns whether it is to start again. */
@@ -98,8 +100,11 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const ended = Promise.withResolvers<boolean>();
   // It is awaited below; until then, a rejection must not end the process.
   ended.promise.catch(() => {});
+  let crash = ended.reject;
   const how = { ...options, ...offer, isAlone };
-  const { service, store, isFirst, rollout } = await startService(context, home, keeper, how, log, ended.reject);
+  const { service, store, isFirst, rollout } = await startService(context, home, keeper, how, log, (error) =>
+    crash(error),
+  );
   if (!isAlone && existsSync(home.paused)) {
     await service.command({ type: 'pause' });
     log('warn', 'paused', { reason: 'this PC takes no new tasks until `peer resume`' });
@@ -107,7 +112,8 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   await keepOptions(home, flags);
   open.defer(keepNewNames(home, service));
   await keepOwnFiles(join(home.scratch, 'program'));
-  const stop = stopper(service, ended, log);
+  const { stop, fail } = stopper(service, ended, log);
+  if (!isAlone) crash = fail;
   open.defer(limitLog(home.log));
   open.defer(returnSpareHourly(store));
   open.defer(watchProblems(service, log, ended.reject));
@@ -120,7 +126,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
     open.defer(await notifyPeople(service, { path: home.told, channels: channelsFor(options, context), log }));
   }
   const book = open.use(await openCostBook(service, { path: home.costs, log }));
-  if (rollout !== null) open.defer(await rollout.begin(service, () => stop(true)));
+  if (rollout !== null) open.defer(rollout.begin(service, () => stop(true)));
   const extend: Extras['extend'] = (app) => {
     gitHubRoutes(context.env)(app);
     if (!isAlone) memberRoutes(service, keeper)(app);
@@ -143,12 +149,13 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   sayReady(context, service, options.logFormat, api);
   if (http !== null) warnOfOpenApi(http.url, log);
   if (webhooks !== null) log('info', 'webhook', { reason: `listening on ${webhooks.url}${webhookPath}` });
-  host.onReady();
+  host.onReady(crash);
   // A join code must not end up in a log file.
   const joinCode = known === null && !isAlone && context.isTerminal ? invite(service) : null;
   const github = checkToken(context.env);
-  if (options.logFormat === 'json') void github.then((token) => warnOfLogin(token, log));
-  else void printOverview(context, { agents: offer.chosen, github, api, first: isFirst ? { joinCode } : null }, log);
+  const overview = { agents: offer.chosen, github, api, first: isFirst ? { joinCode } : null };
+  if (options.logFormat === 'json') spawn('checking the login', async () => warnOfLogin(await github, log));
+  else spawn('printing the overview', () => printOverview(context, overview, log));
   const startsAgain = await ended.promise;
   await open[Symbol.asyncDispose]();
   log('info', 'stopped', { peer: service.self });
@@ -194,10 +201,8 @@ async function keepOptions(home: Home, { name, last }: StartFlags): Promise<void
 
 /** Returns a function that ends this. */
 const keepNewNames = (home: Home, service: PeerService): (() => void) =>
-  service.subscribe((event) => {
-    // If saving fails, the next start resolves the clash again.
-    if (event.type === 'renamed') void keepNewName(home, event.name).catch(() => {});
-  });
+  // If saving fails, the next start resolves the clash again.
+  service.subscribe((event) => (event.type === 'renamed' ? keepNewName(home, event.name) : null));
 
 const channelsFor = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({
   desktop: notify.desktop ? desktop(env) : null,

@@ -1,4 +1,4 @@
-import { CliError, ExitCodes } from '../base/exit.ts';
+import { CliError, ExitCodes, messageOf } from '../base/exit.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { leftText } from '../facts/task-text.ts';
 import { statusJson } from '../peer/control/json.ts';
@@ -8,17 +8,19 @@ import type { PeerService } from '../peer/service.ts';
 /** Handing over may take 8 s. After this, the process ends even if something hangs. */
 const stopMs = 9_500;
 
-/**
- * Returns a function that hands over running work and stops the peer. `ended` says whether the peer is to start again: not
- * if a later call wants it to stop for good. Otherwise, further calls have no effect.
- */
-export function stopper(
-  service: PeerService,
-  ended: PromiseWithResolvers<boolean>,
-  log: Log,
-): (again?: boolean) => void {
+interface Stopper {
+  /** The peer starts again unless some call wants it to stop for good. Otherwise, further calls have no effect. */
+  readonly stop: (again?: boolean) => void;
+  /** After a fatal error. `ended` then rejects with it, unless a person has stopped the peer. */
+  readonly fail: (error: unknown) => void;
+}
+
+/** Hands over running work and stops the peer. `ended` says whether it is to start again. */
+export function stopper(service: PeerService, ended: PromiseWithResolvers<boolean>, log: Log): Stopper {
   let [isStopping, startsAgain] = [false, true];
-  return (again = false) => {
+  const errors: unknown[] = [];
+  const end = (): void => (startsAgain && errors.length > 0 ? ended.reject(errors[0]) : ended.resolve(startsAgain));
+  const stop = (again = false): void => {
     startsAgain &&= again;
     if (isStopping) return;
     isStopping = true;
@@ -28,10 +30,18 @@ export function stopper(
     setTimeout(() => {
       if (!startsAgain) return ended.reject(new CliError(ExitCodes.failed, late));
       log('warn', 'stopping', { reason: late });
-      ended.resolve(true);
+      end();
     }, stopMs).unref();
-    service.stop().then(() => ended.resolve(startsAgain), ended.reject);
+    service.stop().then(end, (error: unknown) => {
+      ended.reject(startsAgain ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
+    });
   };
+  const fail = (error: unknown): void => {
+    log('error', 'fatal', { reason: (error instanceof Error && error.stack) || messageOf(error) });
+    errors.push(error);
+    stop(true);
+  };
+  return { stop, fail };
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Verify } from '../protocol/record.ts';
 import { type CommandId, monoMs, type Now, type PeerId, shortPeer, taskOfRun, wallMs } from '../protocol/values/ids.ts';
 import { type Allowance, Allowances } from './allowances.ts';
 import type { Copies } from './checkpoints/copies.ts';
+import { ControlError } from './control/errors.ts';
 import type { Core } from './core/core.ts';
 import type { Command, Effect, Input, MeshState, PeerEvent, Reply } from './core/step/io.ts';
 import { levelOf } from './core/step/log-level.ts';
@@ -70,7 +71,7 @@ export class Driver implements PeerService {
   readonly #logs: LogQueries;
   readonly #copyWatch: CopyWatch;
   readonly #filter: NetworkFilter;
-  readonly #replies = new Map<CommandId, (reply: Reply) => void>();
+  readonly #replies = new Map<CommandId, PromiseWithResolvers<Reply>>();
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   #commands = 0;
@@ -86,7 +87,10 @@ export class Driver implements PeerService {
       store: parts.store,
       now: readClocks,
       perform: (actions) => this.#perform(actions),
-      onFatal: parts.onFatal,
+      onFatal: (error) => {
+        this.#rejectCommands();
+        parts.onFatal(error);
+      },
     });
     this.#filter = new NetworkFilter({
       verify: parts.verify,
@@ -158,10 +162,17 @@ export class Driver implements PeerService {
     const command = secrets.hideIn(given, (text) => secrets.hideKnown(text));
     this.#commands += 1;
     const id = `${this.#commands}` as CommandId;
-    const { promise, resolve } = Promise.withResolvers<Reply>();
-    this.#replies.set(id, resolve);
+    const reply = Promise.withResolvers<Reply>();
+    this.#replies.set(id, reply);
     this.#mailbox.put({ type: 'command', id, command });
-    return promise;
+    if (this.#mailbox.isClosed) this.#rejectCommands();
+    return reply.promise;
+  }
+
+  #rejectCommands(): void {
+    for (const { reject } of this.#replies.values())
+      reject(new ControlError('stopping', 'the peer on this PC is stopping'));
+    this.#replies.clear();
   }
 
   subscribe(listener: (event: PeerEvent) => void): () => void {
@@ -200,8 +211,10 @@ export class Driver implements PeerService {
   }
 
   async #stop(): Promise<void> {
-    await this.command({ type: 'drain' });
+    // After a fatal error, the core hands over nothing. The others notice that the connection closes.
+    await this.command({ type: 'drain' }).catch(() => {});
     await this.#mailbox.close();
+    this.#rejectCommands();
     for (const timer of this.#timers) clearTimeout(timer);
     await this.#parts.agents.close();
     await this.#parts.network.stop();
@@ -334,7 +347,7 @@ export class Driver implements PeerService {
         return this.#replicate(effect);
       case 'forget-checkpoints':
         agents.ended(effect.task);
-        return void this.#parts.copies.forget(effect.task, effect.except);
+        return spawn('removing saved work', () => this.#parts.copies.forget(effect.task, effect.except));
       case 'keep-mesh':
         network.changeKey(effect.mesh.key.key);
         return this.#parts.keepMesh?.(effect.mesh);
@@ -343,7 +356,7 @@ export class Driver implements PeerService {
         this.#outbox.flush((to, frame) => network.send(to, frame));
         return network.dismiss(effect.peer);
       case 'reply':
-        this.#replies.get(effect.id)?.(effect.reply);
+        this.#replies.get(effect.id)?.resolve(effect.reply);
         this.#replies.delete(effect.id);
         return;
       case 'emit':
@@ -361,8 +374,10 @@ export class Driver implements PeerService {
 
   #replicate({ run, blob, to }: Extract<Effect, { type: 'replicate' }>): void {
     const task = taskOfRun(run);
-    void this.#parts.copies.replicate(task, blob, to, (holders, isLast) =>
-      this.#mailbox.put({ type: 'replicated', run, blob, holders, isLast }),
+    spawn('copying saved work', () =>
+      this.#parts.copies.replicate(task, blob, to, (holders, isLast) =>
+        this.#mailbox.put({ type: 'replicated', run, blob, holders, isLast }),
+      ),
     );
   }
 

@@ -62,6 +62,10 @@ export class Mailbox {
     this.#schedule();
   }
 
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
   /** How many inputs from this member wait. */
   count(from: PeerId): number {
     return this.#waiting.count(from);
@@ -86,6 +90,8 @@ export class Mailbox {
 
   #fail(error: unknown): void {
     this.#drop();
+    // These follow a step or a write that has failed, so they must not reach the disk.
+    this.#records = [];
     this.#parts.onFatal(error);
   }
 

@@ -32,6 +32,7 @@ export interface PeerService {
   refused(): readonly Refusal[];
   /** What a person must fix before the PCs can work together. Empty if nothing is wrong. */
   problems(): readonly Problem[];
+  /** @throws ControlError `stopping` if the peer stops before it replies. */
   command(command: Command): Promise<Reply>;
   /** Returns a function that unsubscribes. A listener that throws is logged, and gets the next event. */
   subscribe(listener: (event: PeerEvent) => void): () => void;

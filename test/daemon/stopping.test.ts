@@ -13,9 +13,24 @@ it.each([
   const stopped = vi.fn(() => handedOver.promise);
   service.stop = stopped;
   const ended = Promise.withResolvers<boolean>();
-  const stop = stopper(service, ended, () => {});
+  const { stop } = stopper(service, ended, () => {});
   for (const again of requests) stop(again);
   handedOver.resolve();
   expect(await ended.promise).toBe(startsAgain);
   expect(stopped).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['ends with the error', false],
+  ['stays stopped if a person stops it meanwhile', true],
+])('after a fatal error, the peer hands over its work and %s', async (_, isStopped) => {
+  const service = new FakeService();
+  service.stop = vi.fn(async () => {});
+  const ended = Promise.withResolvers<boolean>();
+  const { stop, fail } = stopper(service, ended, () => {});
+  const bug = new Error('bug');
+  fail(bug);
+  if (isStopped) stop();
+  expect(await ended.promise.catch((error: unknown) => error)).toBe(isStopped ? false : bug);
+  expect(service.stop).toHaveBeenCalledOnce();
 });

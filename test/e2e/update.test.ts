@@ -45,6 +45,11 @@ describe.concurrent('peer update', () => {
 
   it.each([
     ['ends', 'process.exit(1)', /^peer: the new version ended with exit code 1: going back to the one before$/m],
+    [
+      'dies by a signal',
+      "process.kill(process.pid, 'SIGTRAP')",
+      /^peer: the new version ended by SIGTRAP: going back/m,
+    ],
     ['never gets ready', 'setInterval(() => {}, 1000)', /^peer: the new version is not ready after 60 s: going back/m],
   ])('goes back if the new version %s', async (what, cli, message) => {
     const bad = await packAs(mkdtempSync(join(folder, 'bad-')), '9.0.1', cli);
@@ -63,12 +68,26 @@ describe.concurrent('peer update', () => {
     expect(peer.isAlive).toBe(true);
   });
 
+  it('runs nothing of a package for all PCs before a person has confirmed it', async () => {
+    await using mesh = Mesh.empty();
+    const peer = mesh.add({ name: 'solo' });
+    await peer.start();
+    const asked = await peer.cli(['update', '--all', next]);
+    expect(asked).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/^version 9\.0\.0, SHA-256 .*\n.*add --yes/),
+    });
+    // A program runs only from there.
+    expect(existsSync(join(peer.home, 'programs'))).toBe(false);
+  });
+
   it('takes only a package of this program', async () => {
     await using mesh = Mesh.empty();
     const peer = mesh.add({ name: 'solo' });
     for (const [source, message] of [
       ['/nowhere.tgz', /^peer: there is no file or folder \/nowhere\.tgz: /],
       [process.execPath, /^peer: \S+ has more than 64 MiB/],
+      ['/dev/zero', /^peer: \/dev\/zero is not a regular file: /],
       [mesh.folder, /^peer: npm cannot get /],
     ] as const) {
       expect(await peer.cli(['update', source])).toMatchObject({ stderr: expect.stringMatching(message) });
@@ -81,7 +100,6 @@ describe.concurrent('peer update', () => {
     ['unpacking', (programs) => names(programs).some((name) => name.endsWith('.new'))],
     ['keeping the program', (programs) => names(programs).some((name) => /^[0-9a-f]{64}$/.test(name))],
     ['choosing it', (programs) => choiceOf(programs)?.trial !== undefined],
-    ['starting it', (programs) => (choiceOf(programs)?.trial?.starts ?? 0) > 0],
     ['the end', (programs) => typeof choiceOf(programs)?.current === 'string'],
   ];
 

@@ -1,4 +1,5 @@
 import type { Network, NetworkHandler, Topic } from '../../src/peer/network/network.ts';
+import { RefusedError } from '../../src/peer/network/network.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 
@@ -114,7 +115,7 @@ export class MemoryNetwork implements Network {
 
   async *get(from: PeerId, name: string): AsyncGenerator<Uint8Array> {
     const found = await this.linkedHandler(from).onGet(this.self, name);
-    if (found === null) throw new Error('not here');
+    if (found === null) throw new RefusedError('not here');
     yield* found;
   }
 

@@ -96,16 +96,8 @@ config.json only, limits all peers together; it takes effect some seconds late.`
         const fix = 'end it with `peer stop`, or set another PEER_HOME';
         throw usageError(`another peer is running with the state folder ${home.folder}: ${fix}`);
       }
-      const { runPeer } = await import('../../daemon/run-peer.ts');
-      const { startAgain } = await import('../../daemon/program/start-again.ts');
-      const { outlastFullDisk } = await import('../../daemon/program/full-disk.ts');
-      const isToStartAgain = await runPeer(context, flags, { isAlone: false, onReady: () => {} }).catch(
-        async (error: unknown) => {
-          await outlastFullDisk(error, context);
-          return true;
-        },
-      );
-      if (isToStartAgain) startAgain();
+      const { keepRunning } = await import('../start/keep-running.ts');
+      await keepRunning(context, flags);
     });
   const typed = typedOptions(start);
 }

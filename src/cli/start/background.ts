@@ -25,7 +25,7 @@ export async function startInBackground(context: Context, options: readonly stri
   const { size: before } = await log.stat();
   const child = spawn(process.execPath, [...process.execArgv, cliPath, 'start', ...options], {
     cwd: context.cwd,
-    env: context.env,
+    env: { ...context.env, PEER_WATCHDOG: 'background' },
     detached: true,
     stdio: ['ignore', log.fd, log.fd],
   });

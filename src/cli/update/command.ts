@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { counted, printable } from '../../base/console-text.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
 
@@ -24,18 +25,25 @@ Examples:
   peer update issue-mesh@0.2.0
   peer update --all ./issue-mesh-0.2.0.tgz
 
-The new version is kept in the state folder, beside the installed one. If the
-peer is not ready within a minute, it goes back to the version from before. A
+The new version is kept in the state folder, beside the installed one. If it
+ends, crashes or hangs on its first day, the peer goes back to the one before. A
 version that you install with npm later replaces both.`,
     )
     .action(async (source: string, { all, yes, json }: Flags) => {
       const { addFrom, useHere } = await import('./here.ts');
-      const added = await addFrom(context, source);
       if (all === true) {
-        const { textOf, updateAll } = await import('./everywhere.ts');
-        const result = await updateAll(context, added, yes === true);
+        const { confirm, countPcs, textOf, updateAll } = await import('./everywhere.ts');
+        const pcs = counted(await countPcs(context), 'PC');
+        const added = await addFrom(context, source, async (found) => {
+          if (yes === true) return;
+          if (found === null) return confirm(context, 'packing this folder runs its scripts on this PC: go on?');
+          context.err(`version ${printable(found.version)}, SHA-256 ${found.hash}`);
+          await confirm(context, `run it on ${pcs} of the mesh?`);
+        });
+        const result = await updateAll(context, added);
         return print<'update --all'>(context, json, { ...added, ...result }, textOf(result, added));
       }
+      const added = await addFrom(context, source, async () => {});
       const result = await useHere(context, added);
       print<'update'>(context, json, { ...added, result }, texts[result](added.version));
     });

@@ -3,82 +3,90 @@ import { counted, nameText } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { Program } from '../../daemon/program/package.ts';
 import { type RolloutJson, rolloutSchema, updatePath } from '../../daemon/program/routes.ts';
-import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import { ControlError } from '../../peer/control/client.ts';
 import { type Context, clientOf } from '../context.ts';
 
-const lookEveryMs = 1_000;
-/** How long the peer of this PC may not answer, because it changes its program itself. */
-const silenceMs = 180_000;
-/** How long to wait for another PC that was there before. */
-const awayMs = 100_000;
+const usualTiming = {
+  everyMs: 1_000,
+  /** The command ends if no PC changes its state for this long. One change takes up to 100 s. */
+  stalledMs: 180_000,
+  /** After the peer of this PC has started again, the others need a moment to connect. */
+  reconnectMs: 20_000,
+};
 
-/**
- * Lets all PCs of the mesh change to this program, one after the other, and waits for those that are on. Work goes on:
- * each PC hands over its own first.
- * @throws CliError if a person does not confirm the package, or if a PC goes back to the version from before.
- */
-export async function updateAll(context: Context, program: Program, isConfirmed: boolean): Promise<RolloutJson> {
-  const client = clientOf(context);
-  const before = await client.ask(updatePath, rolloutSchema).catch((error: unknown) => {
+type Pc = RolloutJson['pcs'][number];
+
+/** Asks a person about what `--all` is going to do. @throws CliError unless the answer is yes. */
+export async function confirm({ ask }: Context, question: string): Promise<void> {
+  if (ask === null) throw usageError('to confirm this package for all PCs without a terminal, add --yes');
+  if (!/^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim())) throw usageError('nothing was changed');
+}
+
+/** How many PCs the mesh has. @throws CliError if the peer here cannot update them. */
+export async function countPcs(context: Context): Promise<number> {
+  try {
+    const { pcs, off } = await clientOf(context).ask(updatePath, rolloutSchema);
+    return pcs.length + off.length;
+  } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
     const why = 'the peer here has an older version, or "takeUpdates": false in config.json';
     throw usageError(`${why}: run this on another PC, or \`peer update\` without --all`);
-  });
-  if (!isConfirmed) await confirm(context, program, before.pcs.length + before.off.length);
-  await client.ask(updatePath, rolloutSchema, { method: 'POST', body: program });
-  const after = await followed(context, client);
+  }
+}
+
+/**
+ * Lets all PCs of the mesh change to this program, one after the other, and waits for those that are on.
+ * @throws CliError with the state of each PC, if one has failed or the rollout stalls.
+ */
+export async function updateAll(context: Context, program: Program): Promise<RolloutJson> {
+  const client = clientOf(context);
+  const first = await client.ask(updatePath, rolloutSchema, { method: 'POST', body: program });
+  // The peer of this PC does not answer while it changes its program.
+  const after = await follow(first, () => client.ask(updatePath, rolloutSchema).catch(() => null), context.err);
   const failed = after.pcs.filter(({ state }) => state === 'failed').map(({ name }) => nameText(name));
-  if (failed.length === 0) return after;
-  const why = `\`peer update --all\` stopped, because version ${program.version} does not start on ${failed.join(', ')}`;
-  throw new CliError(ExitCodes.failed, `${why}: its log says why; PCs that have changed keep the new version`);
+  if (failed.length === 0 && !after.pcs.some(isPending)) return after;
+  const why =
+    failed.length > 0
+      ? `version ${program.version} does not run on ${failed.join(', ')}`
+      : `no PC has got further for ${usualTiming.stalledMs / 60_000} minutes`;
+  context.err(statesText(after));
+  const fix = 'the log there says why; PCs that have changed keep the new version';
+  throw new CliError(ExitCodes.failed, `\`peer update --all\` stopped, because ${why}: ${fix}`);
 }
 
-async function confirm({ ask, err }: Context, { version, hash }: Program, count: number): Promise<void> {
-  err(`version ${version}, SHA-256 ${hash}`);
-  if (ask === null) throw usageError('to confirm this package for all PCs without a terminal, add --yes');
-  const answer = await ask(`run it on ${counted(count, 'PC')} of the mesh? [y/N] `);
-  if (!/^y(es)?$/i.test(answer.trim())) throw usageError('nothing was changed');
-}
+const isPending = ({ state }: Pc): boolean => state === 'waiting' || state === 'updating';
 
-/** Tells each change, until no PC that is on has one ahead, or one has failed. */
-async function followed({ err }: Context, client: ControlClient): Promise<RolloutJson> {
-  const seen = new Map<string, { readonly state: string | null; readonly at: number }>();
-  for (let answeredAt = performance.now(); ; await delay(lookEveryMs)) {
-    const now = await stateOf(client);
-    if (now === null) {
-      if (performance.now() - answeredAt < silenceMs) continue;
-      throw new CliError(ExitCodes.noPeer, 'the peer on this PC does not answer any more: its log says why');
+/** Tells each change, until all PCs that are on are done, one has failed, or nothing changes any more. */
+export async function follow(
+  first: RolloutJson,
+  poll: () => Promise<RolloutJson | null>,
+  tell: (text: string) => void,
+  { everyMs, stalledMs, reconnectMs } = usualTiming,
+): Promise<RolloutJson> {
+  const seen = new Map<string, Pc>();
+  let [last, changedAt] = [first, performance.now()];
+  for (; ; await delay(everyMs)) {
+    last = (await poll()) ?? last;
+    for (const pc of last.pcs.filter(({ peer, state }) => seen.get(peer)?.state !== state)) {
+      if (pc.state !== null && pc.state !== 'waiting') tell(`${nameText(pc.name)}: ${pc.state}`);
+      // A PC that comes and goes must not keep the command waiting.
+      if (!seen.has(pc.peer) || pc.state !== 'waiting') changedAt = performance.now();
+      seen.set(pc.peer, pc);
     }
-    answeredAt = performance.now();
-    for (const { peer, name, state } of now.pcs) {
-      if (state !== null && state !== 'waiting' && seen.get(peer)?.state !== state) err(`${nameText(name)}: ${state}`);
-      seen.set(peer, { state, at: answeredAt });
-    }
-    // A PC that changes its program is gone for a moment.
-    const isAhead = [...seen.values()].some(
-      ({ state, at }) => (state === 'waiting' || state === 'updating') && answeredAt - at < awayMs,
-    );
-    if (!isAhead || now.pcs.some(({ state }) => state === 'failed')) return now;
+    const limitMs = last.pcs.some(isPending) ? stalledMs : [...seen.values()].some(isPending) ? reconnectMs : 0;
+    if (performance.now() - changedAt >= limitMs || last.pcs.some(({ state }) => state === 'failed')) return last;
   }
 }
 
-async function stateOf(client: ControlClient): Promise<RolloutJson | null> {
-  try {
-    return await client.ask(updatePath, rolloutSchema);
-  } catch (error) {
-    if (error instanceof ControlError && ['no-peer', 'broken', 'not-found'].includes(error.code)) return null;
-    throw error;
-  }
-}
-
-/** What is left to a person, or happens later. */
-export function textOf({ pcs, off }: RolloutJson, { version }: Program): string {
-  const names = (some: readonly string[]): string => some.map(nameText).join(', ');
-  const updated = pcs.filter(({ state }) => state === 'updated');
-  const old = pcs.filter(({ state }) => state === null).map(({ name }) => name);
-  return [
-    `${counted(updated.length, 'PC')} updated to version ${version}`,
-    ...(off.length === 0 ? [] : [`when they are back, these follow: ${names(off)}`]),
-    ...(old.length === 0 ? [] : [`these take no updates from other PCs, update them there: ${names(old)}`]),
+const statesText = ({ pcs, off }: RolloutJson): string =>
+  [
+    ...pcs.map(
+      ({ name, state }) => `  ${nameText(name)}: ${state ?? 'takes no updates from other PCs; update it there'}`,
+    ),
+    ...off.map((name) => `  ${nameText(name)}: off; it gets the order when it is back`),
   ].join('\n');
+
+export function textOf(result: RolloutJson, { version }: Program): string {
+  const updated = result.pcs.filter(({ state }) => state === 'updated');
+  return `${counted(updated.length, 'PC')} updated to version ${version}\n${statesText(result)}`;
 }

@@ -1,11 +1,12 @@
+import { statSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { idOf, readChoice, writeChoice } from '../../daemon/program/choice.ts';
 import { cliPath } from '../../daemon/program/own-program.ts';
-import { addProgram, type Program } from '../../daemon/program/package.ts';
+import { addProgram, inspect, type Program } from '../../daemon/program/package.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
@@ -16,21 +17,25 @@ const lookEveryMs = 100;
 /** Longer than a new program has to get ready. */
 const decidedMs = 90_000;
 
-/** Gets a package and unpacks it beside the program that runs now. */
-export async function addFrom(context: Context, source: string): Promise<Program> {
+/** Gets a package and unpacks it beside the program that runs now. Nothing of it runs before `confirm` has returned. */
+export async function addFrom(context: Context, source: string, confirm: Confirm): Promise<Program> {
   if (cliPath.endsWith('.ts')) throw usageError('this program runs from its sources: update them instead');
   const home = await openHome(context.env);
-  const { current, trial } = readChoice(home, idOf(cliPath));
   // Not in the state folder: who interrupts this would leave it there for ever.
   const folder = await mkdtemp(join(tmpdir(), 'peer-update-'));
   try {
+    if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);
     const tarball = await withProgress(context, 'getting the package', tarballOf(context, source, folder));
-    const added = addProgram(home, tarball, [current, trial?.program ?? null]);
+    await confirm(await inspect(tarball));
+    const added = addProgram(home, tarball, readChoice(home, idOf(cliPath)));
     return await withProgress(context, 'unpacking the package', added);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
+
+/** Null: npm is about to pack a folder, which runs the scripts there. */
+type Confirm = (program: Program | null) => Promise<void>;
 
 export type Updated = 'current' | 'updated' | 'at-next-start';
 

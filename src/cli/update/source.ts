@@ -17,7 +17,8 @@ export async function tarballOf(context: Context, source: string, folder: string
   const path = resolve(context.cwd, source);
   if (/^(?:@[\w.-]+\/)?[\w.-]+@[\w.^~-]+$/.test(source) && !existsSync(path)) return packed(context, [source], folder);
   if (!existsSync(path)) throw usageError(`there is no file or folder ${path}: name a package of issue-mesh`);
-  if (!statSync(path).isDirectory()) return path;
+  if (statSync(path).isFile()) return path;
+  if (!statSync(path).isDirectory()) throw usageError(`${path} is not a regular file: name a package of issue-mesh`);
   // A checkout is built first. A package that was unpacked is ready, and cannot be built.
   return packed(context, existsSync(join(path, 'src', 'cli.ts')) ? [path] : ['--ignore-scripts', path], folder);
 }

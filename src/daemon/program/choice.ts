@@ -1,7 +1,15 @@
 import { createHash } from 'node:crypto';
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseJson } from '../../base/parse-json.ts';
 import type { Home } from '../../peer/home/home.ts';
 
 /**
@@ -13,11 +21,15 @@ export interface Choice {
   readonly installed: string;
   /** Null: the installed program. */
   readonly current: string | null;
-  /** A program that is yet to start for the first time, and how often that was tried. */
+  /** A program that is yet to start for the first time. Older installed programs count their tries in `starts`. */
   readonly trial: { readonly program: string; readonly starts: number } | null;
-  /** The last program that did not start. */
+  /** On the first day of `current`: the program to go back to, and until when, in milliseconds since 1970. */
+  readonly probation?: { readonly previous: string | null; readonly until: number } | null;
+  /** The last program that has failed. */
   readonly failed: string | null;
 }
+
+const probationMs = 24 * 3_600_000;
 
 type Programs = Pick<Home, 'programs'>;
 
@@ -41,27 +53,56 @@ export const idOf = (cli: string): string =>
 /** The choice that applies to this installed program. */
 export function readChoice(home: Programs, installed: string): Choice {
   const none = { installed, current: null, trial: null, failed: null };
-  const read = parseJson(textOf(fileOf(home)));
-  if (typeof read !== 'object' || read === null) return none;
-  const known = { ...none, ...read };
+  const known = { ...none, ...Object(readJson(fileOf(home))) };
   return known.installed === installed ? known : none;
 }
 
-function textOf(file: string): string {
+export const writeChoice = (home: Programs, choice: Choice): void => writeJson(fileOf(home), choice);
+
+export const ifUnpacked = (home: Programs, program: string | null): string | null =>
+  typeof program === 'string' && existsSync(cliOf(home, program)) ? program : null;
+
+export const programToStart = (home: Programs, { trial, current }: Choice): string | null =>
+  ifUnpacked(home, trial?.program ?? null) ?? ifUnpacked(home, current);
+
+/** A program is on trial until it is ready for the first time, and then on probation for a day. */
+export function stageOf(choice: Choice, program: string | null, nowMs: number): 'trial' | 'probation' | 'proven' {
+  if (program === null) return 'proven';
+  if (program === choice.trial?.program) return 'trial';
+  return program === choice.current && nowMs < (choice.probation?.until ?? 0) ? 'probation' : 'proven';
+}
+
+/** The program on trial is ready. */
+export const promoted = (choice: Choice, nowMs: number): Choice => ({
+  ...choice,
+  current: choice.trial?.program ?? null,
+  trial: null,
+  probation: { previous: choice.current, until: nowMs + probationMs },
+  failed: null,
+});
+
+/** The program on trial or on probation has failed. */
+export const rolledBack = (choice: Choice, failed: string | null): Choice =>
+  failed === choice.trial?.program
+    ? { ...choice, trial: null, failed }
+    : { ...choice, current: choice.probation?.previous ?? null, probation: null, failed };
+
+/** Undefined if the file is missing or damaged. */
+export function readJson(file: string): unknown {
   try {
-    return readFileSync(file, 'utf8');
+    return JSON.parse(readFileSync(file, 'utf8'));
   } catch {
-    return '';
+    return undefined;
   }
 }
 
-/** Without waiting for anything, because a process that ends may call it. */
-export function writeChoice(home: Programs, choice: Choice): void {
-  const file = fileOf(home);
-  mkdirSync(home.programs, { recursive: true, mode: 0o700 });
-  writeFileSync(`${file}.new`, `${JSON.stringify(choice, null, 2)}\n`, { mode: 0o600, flush: true });
-  renameSync(`${file}.new`, file);
-  const folder = openSync(home.programs, 'r');
+/** Atomic and durable. It is synchronous, so that nothing comes between reading a file and writing it. */
+export function writeJson(file: string, value: unknown): void {
+  const temporary = `${file}.${process.pid}.new`;
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(temporary, `${JSON.stringify(value, null, 2)}\n`, { mode: 0o600, flush: true });
+  renameSync(temporary, file);
+  const folder = openSync(dirname(file), 'r');
   fsyncSync(folder);
   closeSync(folder);
 }

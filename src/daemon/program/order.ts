@@ -1,11 +1,14 @@
+import { statSync } from 'node:fs';
+import { findPackageJSON } from 'node:module';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
-import { readIfThere, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
 import { toBytes } from '../../protocol/values/cbor.ts';
 import { peerIdSchema } from '../../protocol/values/ids.ts';
+import { cliOf, ifUnpacked, readJson, writeJson } from './choice.ts';
+import { cliPath } from './own-program.ts';
 
 /** What a person wants all PCs of the mesh to run. It travels from peer to peer, and the newest one applies. */
 export const orderSchema = z.object({
@@ -32,18 +35,36 @@ export const signOrder = (order: Unsigned, sign: Sign): Order => ({
 export const isSigned = (order: Order, verify: Verify): boolean =>
   verify(order.by, signedPart(order), Buffer.from(order.signature, 'base64'));
 
-/**
- * `isSettled`: this PC has followed it once. `installed`: the installed program when the order came. What a person
- * changes here later is up to them.
- */
-const keptSchema = orderSchema.extend({ isSettled: z.boolean(), installed: z.string() });
+const keptSchema = orderSchema.extend({
+  /** This PC has followed it once, or ignores it. What a person changes here later is up to them. */
+  isSettled: z.boolean(),
+  /** The installed program when the order came. */
+  installed: z.string(),
+  /** The PCs that have begun their change and have not reported success. They stop the rollout, also while they are off. */
+  unfinished: z.array(peerIdSchema).default([]),
+  /** This PC has changed before all others. */
+  isFirst: z.boolean().default(false),
+});
 export type KeptOrder = z.infer<typeof keptSchema>;
 
 const fileOf = ({ programs }: Home): string => join(programs, 'order.json');
 
-export async function readOrder(home: Home): Promise<KeptOrder | null> {
-  return parseAs(keptSchema, (await readIfThere(fileOf(home))) ?? '');
-}
+export const readOrder = (home: Home): KeptOrder | null => keptSchema.safeParse(readJson(fileOf(home))).data ?? null;
 
-export const keepOrder = (home: Home, order: KeptOrder): Promise<void> =>
-  writeAtomically(fileOf(home), `${JSON.stringify(order, null, 2)}\n`);
+export const keepOrder = (home: Home, order: KeptOrder): void => writeJson(fileOf(home), order);
+
+/**
+ * Whether the order would downgrade this PC: its version is not higher, and the PC has joined the mesh or has got its
+ * program after the order. npm gives all files one modification time, so `ctime` shows when it installed them.
+ */
+export function isOutdated({ at, version }: Order, home: Home, current: string | null): boolean {
+  const program = ifUnpacked(home, current);
+  const manifest = findPackageJSON(pathToFileURL(program === null ? cliPath : cliOf(home, program))) ?? '';
+  const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const [ordered = '', own = ''] = [version, Object(readJson(manifest)).version].map(
+    (one) => `${one}`.split(/[-+]/)[0],
+  );
+  return (
+    at < Math.max(statSync(manifest).ctimeMs, joinedAt) && ordered.localeCompare(own, 'en', { numeric: true }) <= 0
+  );
+}

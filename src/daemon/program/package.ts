@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
@@ -9,12 +9,12 @@ import { parseJson } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
 import { syncFolder } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { cliOf } from './choice.ts';
+import { type Choice, cliOf } from './choice.ts';
 
 /** Of the packed file. The package has 4 MB. */
 export const mostPackageBytes = 64 * 1024 ** 2;
-/** To unpack, or to fetch what a package lacks, on a slow PC. */
-const patienceMs = 600_000;
+/** For each step, on a slow PC. */
+const patienceMs = 60_000;
 
 /** A version of this program, ready to run. */
 export interface Program {
@@ -26,28 +26,42 @@ export interface Program {
 const manifestSchema = z.object({
   name: z.literal('issue-mesh'),
   version: z.string().max(50),
-  dependencies: z.record(z.string(), z.string()).default({}),
+  bundleDependencies: z.unknown().optional(),
 });
 
 export const packageOf = ({ programs }: Pick<Home, 'programs'>, hash: string): string =>
   join(programs, hash, 'package.tgz');
 
 /**
- * Unpacks a package beside the other programs, and checks that it starts with this Node. The programs in `kept` stay;
- * all others are removed.
+ * What a package says that it is. Runs nothing of it.
  * @throws CliError
  */
-export async function addProgram(home: Home, tarball: string, kept: readonly (string | null)[]): Promise<Program> {
-  const { size } = await stat(tarball);
-  if (size > mostPackageBytes) throw usageError(`${tarball} has more than ${mostPackageBytes / 1024 ** 2} MiB`);
-  const hash = await hashOf(tarball);
+export async function inspect(tarball: string): Promise<Program> {
+  if ((await stat(tarball)).size > mostPackageBytes)
+    throw usageError(`${tarball} has more than ${mostPackageBytes / 1024 ** 2} MiB`);
+  const { stdout } = await run('tar', ['-xzOf', tarball, 'package/package.json'], { timeoutMs: patienceMs });
+  const manifest = manifestSchema.safeParse(parseJson(stdout)).data;
+  if (manifest === undefined)
+    throw usageError('this is not a package of issue-mesh: `npm pack` in its checkout makes one');
+  // Only the first release did not bundle its dependencies.
+  if (manifest.bundleDependencies === undefined)
+    throw usageError('this version has no `peer update`, so there would be no way back: install it with npm instead');
+  return { hash: await hashOf(tarball), version: manifest.version };
+}
+
+/**
+ * Unpacks a package beside the other programs, and checks that it starts with this Node. Removes the programs that the
+ * choice does not name.
+ * @throws CliError
+ */
+export async function addProgram(home: Home, tarball: string, { current, trial, probation }: Choice): Promise<Program> {
+  const program = await inspect(tarball);
+  const kept = [program.hash, current, trial?.program, probation?.previous];
   await mkdir(home.programs, { recursive: true, mode: 0o700 });
-  for (const name of await readdir(home.programs)) {
-    const isProgram = /^[0-9a-f]{64}/.test(name);
-    if (isProgram && name !== hash && !kept.includes(name)) await rm(join(home.programs, name), removed);
-  }
-  if (!existsSync(join(home.programs, hash))) await unpack(home, tarball, hash);
-  return { hash, version: await checked(home, hash) };
+  for (const name of await readdir(home.programs))
+    if (/^[0-9a-f]{64}/.test(name) && !kept.includes(name)) await rm(join(home.programs, name), removed);
+  if (!existsSync(join(home.programs, program.hash))) await unpack(home, tarball, program);
+  return program;
 }
 
 const removed = { recursive: true, force: true } as const;
@@ -58,15 +72,19 @@ export async function hashOf(file: string): Promise<string> {
   return hash.digest('hex');
 }
 
-async function unpack(home: Home, tarball: string, hash: string): Promise<void> {
+async function unpack(home: Home, tarball: string, { hash, version }: Program): Promise<void> {
   const name = `${hash}.new`;
   const folder = join(home.programs, name);
   try {
     await mkdir(folder, { mode: 0o700 });
     await copyFile(tarball, packageOf(home, name));
     await succeeds(['tar', '-xzf', 'package.tgz'], folder, `${tarball} is not an npm package`);
-    await addMissing(join(folder, 'package'));
-    await checked(home, name);
+    const said = await succeeds(
+      [nodeProgram(), cliOf(home, name), '--version'],
+      folder,
+      `version ${version} does not start`,
+    );
+    if (said !== version) throw usageError(`the package says that it is version ${version}, and its program ${said}`);
     // A program of which the disk has only a part must not take the place of one that works.
     await run('sync', [], { timeoutMs: patienceMs });
     await rename(folder, join(home.programs, hash));
@@ -74,30 +92,6 @@ async function unpack(home: Home, tarball: string, hash: string): Promise<void> 
   } finally {
     await rm(folder, removed);
   }
-}
-
-/** Packages of the first version do not contain their dependencies. */
-async function addMissing(folder: string): Promise<void> {
-  const { dependencies } = await manifestOf(folder);
-  if (Object.keys(dependencies).every((name) => existsSync(join(folder, 'node_modules', name)))) return;
-  const install = ['npm', 'install', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund'];
-  await succeeds(install, folder, 'this package needs others, and npm cannot get them');
-}
-
-/** The version of a program that starts. */
-async function checked(home: Home, program: string): Promise<string> {
-  const { version } = await manifestOf(join(home.programs, program, 'package'));
-  const cli = cliOf(home, program);
-  const said = await succeeds([nodeProgram(), cli, '--version'], home.programs, `version ${version} does not start`);
-  if (said === version) return version;
-  throw new CliError(ExitCodes.failed, `the package says that it is version ${version}, and its program ${said}`);
-}
-
-async function manifestOf(folder: string): Promise<z.infer<typeof manifestSchema>> {
-  const text = await readFile(join(folder, 'package.json'), 'utf8').catch(() => '');
-  const parsed = manifestSchema.safeParse(parseJson(text));
-  if (parsed.success) return parsed.data;
-  throw usageError('this is not a package of issue-mesh: `npm pack` in its checkout makes one');
 }
 
 /** What the command prints. @throws CliError with its last line. */

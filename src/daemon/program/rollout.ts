@@ -1,31 +1,40 @@
-import { createReadStream, createWriteStream, existsSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { createReadStream, existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
+import { every, spawn } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
-import type { Files, Network } from '../../peer/network/network.ts';
+import { type Files, type Network, RefusedError } from '../../peer/network/network.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { cliOf, idOf, readChoice, writeChoice } from './choice.ts';
-import { isSigned, type KeptOrder, keepOrder, type Order, orderSchema, readOrder, signOrder } from './order.ts';
+import { type Choice, cliOf, idOf, readChoice, writeChoice } from './choice.ts';
+import {
+  isOutdated,
+  isSigned,
+  type KeptOrder,
+  keepOrder,
+  type Order,
+  orderSchema,
+  readOrder,
+  signOrder,
+} from './order.ts';
 import { cliPath } from './own-program.ts';
 import { addProgram, hashOf, mostPackageBytes, packageOf } from './package.ts';
 
-/** How often to look whether it is this PC's turn, and whether the one before is back. */
-const everyMs = 2_000;
-/** A PC that changes its program has 10 s to hand over its work and a minute to get ready. It may also have been killed. */
-const awayMs = 90_000;
-/** How long a peer may take to ask all others. */
-const askingMs = 10_000;
-/** After a problem, such as a full disk. */
-const againMs = 30_000;
+const usualTiming = {
+  /** How often a PC that waits asks for its turn. */
+  everyMs: 2_000,
+  /** How long the first PC must run the new version before the others follow. */
+  soakMs: 30_000,
+};
 const mostTextBytes = 10_000;
 
 const names = { order: 'program/order', state: 'program/state', turn: 'program/turn', leaving: 'program/leaving' };
@@ -39,46 +48,43 @@ export interface RolloutParts {
   readonly identity: Identity & { readonly verify: Verify };
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly log: Log;
+  readonly timing?: typeof usualTiming;
 }
 
 /**
  * Brings every PC of the mesh to the program that a person has confirmed on one of them, one PC after the other.
  *
  * Each peer passes the order on to all that it meets, so PCs that were off follow when they are back. A peer changes its
- * program only if every connected peer agrees: none agrees while another one is away for its change, or after a change
- * has failed. Of two that ask at the same time, the one with the lower id goes first. Older versions refuse all of these
- * files, and have no say.
+ * program only if every connected peer agrees. None agrees while it asks for a turn itself, or while it knows of a PC
+ * that has begun its change and has not reported success. Peers that take no updates have no say.
  */
 export class Rollout implements Files {
-  readonly #parts: RolloutParts;
-  #order: KeptOrder | null = null;
-  #service: PeerService | null = null;
+  readonly #parts: Required<RolloutParts>;
+  readonly #startedAt = performance.now();
   /** Others connect, and tell the order once, before this PC has read its own files. */
   readonly #begun = Promise.withResolvers<void>();
+  #service: PeerService | null = null;
+  #kept: KeptOrder | null = null;
+  #isAsking = false;
+  #running: Promise<void> | null = null;
   #restart = (): void => {};
-  #timer: NodeJS.Timeout | undefined;
-  #phase: 'idle' | 'asking' | 'leaving' = 'idle';
-  /** Peers that are about to change their program (`isGone`: they do it now), and until when they are expected. */
-  readonly #away = new Map<PeerId, { readonly until: number; readonly isGone: boolean }>();
+  #stopSteps = (): void => {};
 
   constructor(parts: RolloutParts) {
-    this.#parts = parts;
+    this.#parts = { timing: usualTiming, ...parts };
   }
 
   /** `restart` hands over the work of this PC and starts its peer again. Returns a function that ends this. */
-  async begin(service: PeerService, restart: () => void): Promise<() => void> {
+  begin(service: PeerService, restart: () => void): () => void {
     this.#service = service;
-    this.#restart = restart;
-    this.#order = await readOrder(this.#parts.home);
+    this.#kept = readOrder(this.#parts.home);
     this.#begun.resolve();
-    const unsubscribe = service.subscribe((event) => {
-      if (event.type === 'peer-up') void this.#tell([event.peer]);
-    });
-    void this.#tell(this.#neighbours());
-    this.#plan();
+    this.#restart = restart;
+    const unsubscribe = service.subscribe((event) => event.type === 'peer-up' && this.#advance([event.peer]));
+    this.#advance(this.#neighbours());
     return () => {
       unsubscribe();
-      clearTimeout(this.#timer);
+      this.#stopSteps();
     };
   }
 
@@ -87,28 +93,37 @@ export class Rollout implements Files {
     const { peer: by, sign } = this.#parts.identity;
     // The clock of the PC that gave the last order may be ahead of this one.
     const at = Math.max(Date.now(), (this.#order?.at ?? 0) + 1);
-    await this.#accept(signOrder({ hash, version, at, by }, sign));
-    // A PC that does not know the order yet would seem too old to take part.
+    this.#accept(signOrder({ hash, version, at, by }, sign));
+    this.#advance([]);
+    // A PC that does not know the order yet would seem to take no updates.
     await this.#tell(this.#neighbours());
   }
 
-  /** How far each connected PC is. Null: its version is too old to take part. */
+  /** How far each PC is that is connected, or away for its change. Null: it takes no updates. */
   async progress(): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
-    const states = this.#neighbours().map(async (peer) => [peer, await this.#stateOf(peer)] as const);
-    return new Map([[this.#parts.identity.peer, this.#state()], ...(await Promise.all(states))]);
+    const states = await this.#poll();
+    const away = this.#unfinished().map((peer) => [peer, 'updating'] as const);
+    return new Map([[this.#parts.identity.peer, this.#state()], ...away, ...states]);
+  }
+
+  /** The version that runs here, if this peer has ordered it. */
+  orderedBy(peer: PeerId): string | null {
+    return this.#kept?.by === peer && this.#choice().current === this.#kept.hash ? this.#kept.version : null;
   }
 
   async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#begun.promise;
-    const text = await textOf(chunks);
+    const said = await text(bounded(chunks, mostTextBytes));
     if (name === names.order) {
-      if (await this.#accept(orderSchema.parse(parseJson(text)))) void this.#tell(this.#neighbours());
-      return;
+      if (this.#accept(orderSchema.parse(parseJson(said)))) this.#advance(this.#neighbours());
+    } else if (said !== this.#order?.hash) throw new Error('another program is wanted here');
+    else if (name === names.leaving) this.#note(from, 'updating');
+    else if (name !== names.turn) throw new Error('not wanted here');
+    else {
+      await this.#poll(this.#unfinished());
+      const isBusy = this.#isAsking || ['updating', 'failed'].includes(this.#state());
+      if (isBusy || this.#unfinished().some((peer) => peer !== from)) throw new Error('not now');
     }
-    if (text !== this.#order?.hash) throw new Error('another program is wanted here');
-    if (name === names.turn) return this.#agree(from);
-    if (name !== names.leaving) throw new Error('not wanted here');
-    this.#away.set(from, { until: performance.now() + awayMs, isGone: true });
   }
 
   async onGet(_from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null> {
@@ -120,174 +135,158 @@ export class Rollout implements Files {
     return name === `program/${order.hash}` && existsSync(file) ? createReadStream(file) : null;
   }
 
+  /** The order of a PC that was removed is void. */
+  get #order(): KeptOrder | null {
+    return this.#kept !== null && this.#isMember(this.#kept.by) ? this.#kept : null;
+  }
+
   /** The newest order applies. One from the future would win for ever. Returns whether this one is new here. */
-  async #accept(order: Order): Promise<boolean> {
+  #accept(order: Order): boolean {
+    const { home, identity, log } = this.#parts;
     if (this.#order !== null && this.#order.at >= order.at) return false;
-    const isKnown =
-      this.#service
-        ?.view()
-        .names()
-        .some(([peer]) => peer === order.by) === true;
-    if (!isKnown || !isSigned(order, this.#parts.identity.verify)) throw new Error('no member has signed this');
+    if (!this.#isMember(order.by) || !isSigned(order, identity.verify)) throw new Error('no member has signed this');
     if (order.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
-    const { home, log } = this.#parts;
-    const choice = readChoice(home, idOf(cliPath));
+    const choice = this.#choice();
     if (choice.failed !== null) writeChoice(home, { ...choice, failed: null });
-    // Known before the first `await`, because several peers tell the same order at once.
-    this.#order = { ...order, isSettled: false, installed: choice.installed };
-    await mkdir(home.programs, { recursive: true, mode: 0o700 });
-    await keepOrder(home, this.#order);
-    log('info', 'update', { reason: `all PCs are to run version ${order.version}` });
-    this.#plan();
+    const isSettled = order.by !== identity.peer && isOutdated(order, home, choice.current);
+    this.#keep({ ...order, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
+    const reason = isSettled ? 'this PC ignores an earlier order for version' : 'all PCs are to run version';
+    log('info', 'update', { reason: `${reason} ${order.version}` });
     return true;
   }
 
-  #plan(afterMs = everyMs): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(
-      async () => {
-        try {
-          if (await this.#step()) this.#plan();
-        } catch (error) {
-          this.#phase = 'idle';
-          this.#parts.log('warn', 'update', { reason: messageOf(error) });
-          this.#plan(againMs);
-        }
-      },
-      afterMs * (0.5 + Math.random()),
-    ).unref();
+  /** Passes the order on, and follows it without further backoff: there is a new order, or a new source for the package. */
+  #advance(peers: readonly PeerId[]): void {
+    spawn('passing on an update', () => this.#tell(peers));
+    this.#stopSteps();
+    this.#stopSteps = every('updating this PC', this.#parts.timing.everyMs, () => {
+      this.#running ??= this.#step().finally(() => {
+        this.#running = null;
+      });
+      return this.#running;
+    });
   }
 
-  /** Returns whether something is left to do. */
-  async #step(): Promise<boolean> {
+  async #step(): Promise<void> {
+    const { home, log, timing } = this.#parts;
     const order = this.#order;
-    if (order === null || this.#phase === 'leaving') return false;
+    if (order === null || order.isSettled) return this.#stopSteps();
     const state = this.#state();
-    // A new program decides after its start whether it stays.
-    if (state === 'updating') return true;
-    if (state !== 'waiting') {
-      if (order.isSettled) return false;
-      this.#order = { ...order, isSettled: true };
-      await keepOrder(this.#parts.home, this.#order);
-      return false;
+    if (state === 'updating') return;
+    if (state !== 'waiting') return this.#keep({ ...order, isSettled: true });
+    if (!existsSync(packageOf(home, order.hash))) return this.#fetch(order);
+    // Of two PCs that ask at the same time, neither gets its turn.
+    await delay(Math.random() * timing.everyMs, null, { ref: false });
+    this.#isAsking = true;
+    try {
+      const states = await this.#poll();
+      const voters = [...states].flatMap(([peer, one]) => (one === null ? [] : [peer]));
+      if (this.#unfinished().length > 0 || !(await this.#putToAll(voters, names.turn, order.hash))) return;
+      await this.#putToAll(voters, names.leaving, order.hash);
+      const latest = this.#order;
+      if (latest?.at !== order.at) return;
+      this.#keep({ ...latest, isFirst: voters.length > 0 && ![...states.values()].includes('updated') });
+      writeChoice(home, { ...this.#choice(), trial: { program: order.hash, starts: 0 } });
+    } finally {
+      this.#isAsking = false;
     }
-    await this.#fetch(order);
-    if (this.#runs(order.hash) || (await this.#isOneAway())) return true;
-    this.#phase = 'asking';
-    const isAgreed = await this.#toAll(names.turn, order.hash);
-    if (!isAgreed || this.#order !== order) {
-      this.#phase = 'idle';
-      return true;
-    }
-    this.#phase = 'leaving';
-    await this.#toAll(names.leaving, order.hash);
-    const { home, log } = this.#parts;
-    writeChoice(home, { ...readChoice(home, idOf(cliPath)), trial: { program: order.hash, starts: 0 } });
     log('info', 'update', { reason: `this PC changes to version ${order.version}` });
     this.#restart();
-    return false;
   }
 
   #state(): ProgramState {
     const order = this.#order;
-    const { trial } = readChoice(this.#parts.home, idOf(cliPath));
-    if (this.#phase === 'leaving' || (trial !== null && trial.program === order?.hash)) return 'updating';
-    if (order === null || order.isSettled || this.#runs(order.hash)) return this.#hasFailed() ? 'failed' : 'updated';
-    if (idOf(cliPath) !== order.installed) return 'updated';
-    return this.#hasFailed() ? 'failed' : 'waiting';
+    if (order === null) return 'updated';
+    const { installed, current, trial, failed } = this.#choice();
+    if (failed === order.hash) return 'failed';
+    if (trial?.program === order.hash) return 'updating';
+    if (order.isSettled || installed !== order.installed) return 'updated';
+    const isSoaking = order.isFirst && performance.now() - this.#startedAt < this.#parts.timing.soakMs;
+    if (current === order.hash) return isSoaking ? 'updating' : 'updated';
+    // The installed program may be the same one.
+    const cli = cliOf(this.#parts.home, order.hash);
+    return current === null && existsSync(cli) && idOf(cli) === installed ? 'updated' : 'waiting';
   }
 
-  #hasFailed(): boolean {
-    return this.#order !== null && readChoice(this.#parts.home, idOf(cliPath)).failed === this.#order.hash;
-  }
-
-  /** Whether this is the program of this process, or the same one from another package. */
-  #runs(hash: string): boolean {
-    const { home } = this.#parts;
-    const installed = idOf(cliPath);
-    const { current } = readChoice(home, installed);
-    const cli = cliOf(home, hash);
-    return current === hash || (current === null && existsSync(cli) && idOf(cli) === installed);
-  }
-
-  /** Gets the package from the first neighbour that has it. */
-  async #fetch({ hash }: Order): Promise<void> {
+  /** Gets the package from the first neighbour that has it. If it does not run here, the change has failed. */
+  async #fetch({ hash, version }: Order): Promise<void> {
     const { home, network, log } = this.#parts;
-    if (existsSync(packageOf(home, hash))) return;
     const file = join(home.programs, 'incoming.tgz');
-    for (const peer of this.#neighbours()) {
-      try {
-        await pipeline(Readable.from(bounded(network.get(peer, `program/${hash}`))), createWriteStream(file));
-        if ((await hashOf(file)) !== hash) throw new Error('the package was damaged in transit');
-        const { current } = readChoice(home, idOf(cliPath));
-        await addProgram(home, file, [current]);
-        return;
-      } catch (error) {
-        log('debug', 'update', { from: peer, reason: messageOf(error) });
-      } finally {
-        await rm(file, { force: true });
+    const isFetched = async (peer: PeerId): Promise<boolean> => {
+      await writeFile(file, bounded(network.get(peer, `program/${hash}`), mostPackageBytes));
+      return (await hashOf(file)) === hash;
+    };
+    let reason = 'no connected PC has the package';
+    try {
+      for (const peer of this.#neighbours()) {
+        const onError = (error: unknown): void => {
+          if (!(error instanceof RefusedError)) reason = `the package did not arrive: ${messageOf(error)}`;
+        };
+        if (!(await isFetched(peer).catch(onError)) || this.#order?.hash !== hash) continue;
+        return await addProgram(home, file, this.#choice()).then(
+          () => {},
+          (error: unknown) => {
+            log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
+            writeChoice(home, { ...this.#choice(), failed: hash });
+          },
+        );
       }
+      throw new Error(reason);
+    } finally {
+      await rm(file, { force: true });
     }
-    throw new Error('no connected PC can send the package');
   }
 
-  /** @throws if it is another peer's turn. This one then asks for no turn itself for a while. */
-  async #agree(from: PeerId): Promise<void> {
-    await this.#isOneAway();
-    const isAhead = this.#phase === 'leaving' || (this.#phase === 'asking' && this.#parts.identity.peer < from);
-    if (isAhead || this.#hasFailed()) throw new Error('not now');
-    const others = this.#expected().filter(([peer]) => peer !== from);
-    // One that only asks gives way to a lower id.
-    if (others.some(([peer, { isGone }]) => isGone || peer < from)) throw new Error('another PC is away');
-    this.#away.clear();
-    this.#away.set(from, { until: performance.now() + askingMs, isGone: false });
+  /** Asks peers for their state. Only a refusal means that a peer takes no updates: after an error, it still has a say. */
+  async #poll(peers = this.#neighbours()): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
+    const stateOf = async (peer: PeerId): Promise<ProgramState | null> => {
+      try {
+        const said = await text(bounded(this.#parts.network.get(peer, names.state), mostTextBytes));
+        const { hash, state } = stateSchema.parse(parseJson(said));
+        return hash === this.#order?.hash ? this.#note(peer, state) : 'waiting';
+      } catch (error) {
+        if (this.#unfinished().includes(peer)) return 'updating';
+        return error instanceof RefusedError ? null : 'waiting';
+      }
+    };
+    return new Map(await Promise.all(peers.map(async (peer) => [peer, await stateOf(peer)] as const)));
   }
 
-  #expected() {
-    const now = performance.now();
-    for (const [peer, { until }] of this.#away) if (until < now) this.#away.delete(peer);
-    return [...this.#away];
+  #note(peer: PeerId, state: ProgramState): ProgramState {
+    const order = this.#order;
+    if (order === null || state === 'waiting' || order.unfinished.includes(peer) === (state !== 'updated'))
+      return state;
+    const others = order.unfinished.filter((one) => one !== peer);
+    this.#keep({ ...order, unfinished: state === 'updated' ? others : [...others, peer] });
+    return state;
   }
 
-  /** Whether another peer is away. It may be back already. */
-  async #isOneAway(): Promise<boolean> {
-    for (const [peer] of this.#expected()) {
-      if (['updated', 'failed'].includes((await this.#stateOf(peer)) ?? '')) this.#away.delete(peer);
-    }
-    return this.#away.size > 0;
-  }
-
-  /** Whether all agree. A peer that cannot answer is of an older version, or gone. */
-  async #toAll(name: string, text: string): Promise<boolean> {
-    const answers = this.#neighbours().map(async (peer) => {
-      if ((await this.#stateOf(peer)) === null) return true;
-      return this.#parts.network.put(peer, name, chunkOf(text)).then(
-        () => true,
-        () => false,
-      );
-    });
-    return (await Promise.all(answers)).every((isYes) => isYes);
+  /** Whether all have accepted it. */
+  async #putToAll(peers: readonly PeerId[], name: string, said: string): Promise<boolean> {
+    const answers = await Promise.allSettled(peers.map((peer) => this.#parts.network.put(peer, name, chunkOf(said))));
+    return answers.every(({ status }) => status === 'fulfilled');
   }
 
   async #tell(peers: readonly PeerId[]): Promise<void> {
-    if (this.#order === null) return;
-    const order = orderSchema.parse(this.#order);
-    const { network, log } = this.#parts;
-    const told = peers.map((peer) =>
-      network
-        .put(peer, names.order, chunkOf(JSON.stringify(order)))
-        .catch((error: unknown) => log('debug', 'update', { to: peer, reason: messageOf(error) })),
-    );
-    await Promise.all(told);
+    if (this.#order !== null) await this.#putToAll(peers, names.order, JSON.stringify(orderSchema.parse(this.#order)));
   }
 
-  async #stateOf(peer: PeerId): Promise<ProgramState | null> {
-    try {
-      const read = stateSchema.parse(parseJson(await textOf(this.#parts.network.get(peer, names.state))));
-      return read.hash === this.#order?.hash ? read.state : 'waiting';
-    } catch {
-      return null;
-    }
+  #keep(order: KeptOrder): void {
+    keepOrder(this.#parts.home, order);
+    this.#kept = order;
+  }
+
+  #unfinished(): readonly PeerId[] {
+    return this.#order?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
+  }
+
+  #choice(): Choice {
+    return readChoice(this.#parts.home, idOf(cliPath));
+  }
+
+  #isMember(peer: PeerId): boolean {
+    const members = this.#service?.view().members() ?? [];
+    return members.some((one) => one.peer === peer && one.isMember);
   }
 
   #neighbours(): readonly PeerId[] {
@@ -296,17 +295,9 @@ export class Rollout implements Files {
   }
 }
 
-async function* chunkOf(text: string): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(text);
-}
+const chunkOf = (said: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(said)]);
 
-async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  const read: Uint8Array[] = [];
-  for await (const chunk of bounded(chunks, mostTextBytes)) read.push(chunk);
-  return Buffer.concat(read).toString();
-}
-
-async function* bounded(chunks: AsyncIterable<Uint8Array>, most = mostPackageBytes): AsyncGenerator<Uint8Array> {
+async function* bounded(chunks: AsyncIterable<Uint8Array>, most: number): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of chunks) {
     bytes += chunk.length;

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { nodeProgram } from '../../base/node-program.ts';
+import { watchdogOf } from '../../base/process-context.ts';
 
 /**
  * After busy times, a process keeps memory that it no longer needs. V8 reserves up to 128 MB for short-lived objects, and
@@ -11,6 +12,15 @@ export const frugal = {
   option: '--max-semi-space-size=4',
   env: { MALLOC_TRIM_THRESHOLD_: '131072', MALLOC_MMAP_THRESHOLD_: '32768' },
 } as const;
+
+/** The exit codes by which a peer tells its watchdog what to do: EX_SOFTWARE and EX_TEMPFAIL of sysexits.h. */
+export const ChildExits = { crashed: 70, otherProgram: 75 } as const;
+
+/** Lets a watchdog start the peer again after a pause. If there is none yet, this process becomes it. */
+export function startAfterCrash(): void {
+  if (watchdogOf(process.env) !== null) process.exit(ChildExits.crashed);
+  startAgain([], { ...process.env, PEER_WATCHDOG: 'crashed' });
+}
 
 /**
  * Starts this command again in the same process, with its terminal and environment. So a shell, a service manager or a

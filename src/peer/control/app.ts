@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
+import { peerPid } from '../../base/process-context.ts';
 import { type CostRow, type CostsJson, costsQuerySchema, knownCosts } from '../../facts/costs.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { type Draft, ownDraftSchema } from '../../protocol/record.ts';
@@ -199,7 +200,7 @@ export function controlApp(
   const stop = (c: Context, again: boolean): Response => {
     isStopping = true;
     setImmediate(onStop, again);
-    return c.json({ type: 'stopping', pid: process.pid }, 202);
+    return c.json({ type: 'stopping', pid: peerPid() }, 202);
   };
   app.post('/api/stop', (c) => stop(c, false));
   app.post('/api/restart', (c) => stop(c, true));

@@ -1,3 +1,4 @@
+import { peerPid } from '../../base/process-context.ts';
 import { causeText, isoTime, stallText, storyText } from '../../facts/cause-text.ts';
 import type { PeerJson } from '../../facts/peer-json.ts';
 import { withStatus } from '../../facts/status.ts';
@@ -228,7 +229,7 @@ export function nodeJson(service: PeerService): NodeJson {
     peer: service.self,
     name: service.name,
     mesh: service.mesh,
-    pid: process.pid,
+    pid: peerPid(),
     startedAt: service.startedAt.toISOString(),
     addresses: [...service.addresses()],
     traffic: service.traffic(),

@@ -77,6 +77,11 @@ export interface NetworkHandler {
 
 export type NetworkErrorCode = 'listen-failed' | 'bad-address';
 
+/** The other peer has answered that it does not have a file. Any other error leaves that open. */
+export class RefusedError extends Error {
+  override readonly name = 'RefusedError';
+}
+
 export class NetworkError extends Error {
   override readonly name = 'NetworkError';
   readonly code: NetworkErrorCode;

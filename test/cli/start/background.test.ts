@@ -69,6 +69,24 @@ it('a peer starts again in the same process, with its options and its environmen
   expect((await peer(['restart'])).code).toBe(4);
 });
 
+it('a peer with a bug hands over its work, and starts again under the same process id', async () => {
+  const bug = "data:text/javascript,process.on('SIGUSR2', () => Promise.reject(new Error('a bug')))";
+  const env = { PEER_HOME: home, PEER_MESH_KEY: key };
+  const run = new CliRun(['start', '--log-format', 'json', ...local], env, { nodeArgs: ['--import', bug] });
+  await run.ready();
+  run.child.kill('SIGUSR2');
+  const events = () =>
+    run.events().flatMap(({ event }) => (/^(?:ready|fatal|stopping)$/.test(`${event}`) ? event : []));
+  await waitFor(
+    'it is ready again',
+    () => events().length === 4,
+    () => run.stderr,
+  );
+  expect(events()).toEqual(['ready', 'fatal', 'stopping', 'ready']);
+  expect(JSON.parse((await peer(['stop', '--json'])).stdout)).toMatchObject({ pid: run.child.pid });
+  expect(await run.ended()).toBe(0);
+});
+
 it('a peer goes on if it could not start again because of a mistake in its files', async () => {
   const started = await peer(['start', '--background', ...local]);
   expect(started, started.stderr).toMatchObject({ code: 0 });

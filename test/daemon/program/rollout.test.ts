@@ -1,18 +1,18 @@
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { idOf, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
-import { signOrder } from '../../../src/daemon/program/order.ts';
+import { isOutdated, signOrder } from '../../../src/daemon/program/order.ts';
 import { cliPath } from '../../../src/daemon/program/own-program.ts';
-import { addProgram, type Program } from '../../../src/daemon/program/package.ts';
+import { addProgram, hashOf, type Program, packageOf } from '../../../src/daemon/program/package.ts';
 import { Rollout } from '../../../src/daemon/program/rollout.ts';
 import type { Log } from '../../../src/peer/driver.ts';
 import { type Home, locateHome } from '../../../src/peer/home/home.ts';
 import { createVerify, type Identity, temporaryIdentity } from '../../../src/peer/home/identity.ts';
-import type { Network } from '../../../src/peer/network/network.ts';
+import { type Network, RefusedError } from '../../../src/peer/network/network.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { packAs } from '../../support/packages.ts';
@@ -21,23 +21,24 @@ import { waitFor } from '../../support/wait.ts';
 const folder = mkdtempSync(join(tmpdir(), 'rollout-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const installed = idOf(cliPath);
+const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
 
 /** Unpacked once, because that takes a while. */
 let program: Program;
 const first = locateHome({ PEER_HOME: join(folder, 'first') });
 beforeAll(async () => {
-  program = await addProgram(first, await packAs(folder, '9.0.0'), []);
+  program = await addProgram(first, await packAs(folder, '9.0.0'), readChoice(first, installed));
 });
 
 let pcs: Pc[];
 /** How many PCs were away at the same time, at most. */
 let mostAway: number;
-/** How often one PC has asked another for its turn. */
-let turns: number;
+/** How often one PC has asked another for its state. */
+let polls: number;
 beforeEach(() => {
   pcs = [];
   mostAway = 0;
-  turns = 0;
+  polls = 0;
 });
 
 /** A PC of a mesh in this process. To start again takes it a moment, and then the new program stays or not. */
@@ -49,6 +50,12 @@ class Pc {
   readonly canStart: boolean;
   readonly logged: unknown[] = [];
   isUp = true;
+  isRemoved = false;
+  /** It is connected, but every transfer to it breaks. */
+  isFlaky = false;
+  /** It does not come back from its change. */
+  dies = false;
+  soakMs = 0;
   rollout: Rollout | null = null;
   #end = (): void => {};
 
@@ -72,11 +79,11 @@ class Pc {
     if (this.isOld) return;
     const parts = { identity: { ...this.identity, verify: createVerify() }, network: this.#network() };
     const log: Log = (_level, _event, { reason }) => void this.logged.push(reason);
-    this.rollout = new Rollout({ ...parts, home: this.home, log });
+    this.rollout = new Rollout({ ...parts, home: this.home, log, timing: { everyMs: 100, soakMs: this.soakMs } });
     // Others may be connected before it has begun.
     for (const other of pcs) if (other !== this) other.met(this.identity.peer);
     await new Promise(setImmediate);
-    this.#end = await this.rollout.begin(this.#service(), () => this.#restart());
+    this.#end = this.rollout.begin(this.#service(), () => this.#restart());
   }
 
   stop(): void {
@@ -96,6 +103,7 @@ class Pc {
   #restart(): void {
     this.stop();
     mostAway = Math.max(mostAway, pcs.filter(({ isUp }) => !isUp).length);
+    if (this.dies) return;
     setTimeout(() => {
       const { trial, ...choice } = readChoice(this.home, installed);
       const tried = trial?.program ?? null;
@@ -108,17 +116,18 @@ class Pc {
     const self = this.identity.peer;
     const reached = (to: PeerId): Rollout => {
       const pc = pcs.find(({ identity }) => identity.peer === to);
-      if (!this.isUp || pc?.isUp !== true || pc.rollout === null) throw new Error('not wanted here');
+      if (!this.isUp || pc?.isUp !== true || pc.isFlaky) throw new Error('the stream was cut');
+      if (pc.rollout === null) throw new RefusedError('not here');
       return pc.rollout;
     };
     return {
       put: async (to, name, chunks) => {
-        if (name === 'program/turn') turns += 1;
         return reached(to).onPut(self, name, chunks);
       },
       async *get(from, name) {
+        if (name === 'program/state') polls += 1;
         const found = await reached(from).onGet(self, name);
-        if (found === null) throw new Error('not here');
+        if (found === null) throw new RefusedError('not here');
         yield* found;
       },
     };
@@ -127,12 +136,12 @@ class Pc {
   #service(): PeerService {
     const peers = () =>
       pcs.map(({ identity, isUp }) => ({ self: identity === this.identity, connected: isUp, advert: identity }));
-    const names = () => pcs.map(({ identity }) => [identity.peer, identity.peer]);
+    const members = () => pcs.map(({ identity, isRemoved }) => ({ peer: identity.peer, isMember: !isRemoved }));
     const subscribe = (listener: typeof this.met): (() => void) => {
       this.#listener = listener as never;
       return () => {};
     };
-    return { view: () => ({ peers, names }), subscribe } as unknown as PeerService;
+    return { view: () => ({ peers, members }), subscribe } as unknown as PeerService;
   }
 }
 
@@ -140,6 +149,18 @@ class Pc {
 async function order({ home, rollout }: Pc): Promise<void> {
   cpSync(first.programs, home.programs, { recursive: true });
   await rollout?.order(program.hash, program.version);
+}
+
+/** Lets the PCs that wait try several times to get their turn. */
+async function severalRounds(): Promise<void> {
+  const before = polls;
+  await waitFor('several rounds', () => polls >= before + 12);
+}
+
+async function started(count: number): Promise<[Pc, Pc, Pc]> {
+  for (let added = 0; added < count; added += 1) await Pc.add();
+  for (const pc of pcs) await pc.start();
+  return pcs as [Pc, Pc, Pc];
 }
 
 it('brings all PCs to the program, one after the other, and those that were off when they are back', async () => {
@@ -176,8 +197,7 @@ it('stops at the first PC on which the program does not start', async () => {
   await order(all[0] as Pc);
   const states = async () => [...((await all[0]?.rollout?.progress()) ?? new Map()).values()];
   await waitFor('one has tried', async () => (await states()).includes('failed'), states);
-  const before = turns;
-  await waitFor('the others ask for several turns', () => turns >= before + 4);
+  await severalRounds();
   expect((await states()).toSorted()).toEqual(['failed', 'waiting', 'waiting']);
 });
 
@@ -218,4 +238,75 @@ it('follows only an order that a member of the mesh has signed', async () => {
   expect(await two.rollout?.onGet(one.identity.peer, 'program/state')).toBe(null);
   await send(JSON.stringify(signed));
   expect(await two.rollout?.onGet(one.identity.peer, 'program/state')).not.toBe(null);
+});
+
+it('no PC follows one that never comes back, not even after its own restart', async () => {
+  const [one] = await started(3);
+  for (const pc of pcs) pc.dies = true;
+  await order(one);
+  const dead = await waitFor('one changes', () => pcs.find(({ isUp }) => !isUp));
+  const others = pcs.filter((pc) => pc !== dead);
+  for (const pc of others) {
+    cpSync(join(first.programs, program.hash), join(pc.home.programs, program.hash), { recursive: true });
+    pc.stop();
+    await pc.start();
+  }
+  await severalRounds();
+  expect(others.map(({ isUp }) => isUp)).toEqual([true, true]);
+  expect((await others[0]?.rollout?.progress())?.get(dead.identity.peer)).toBe('updating');
+});
+
+it('no PC follows while the first one has not proved the version', async () => {
+  for (let added = 0; added < 2; added += 1) (await Pc.add()).soakMs = Number.POSITIVE_INFINITY;
+  const [one] = await started(0);
+  await order(one);
+  await waitFor('one has changed', () => pcs.some((pc) => pc.isUp && pc.runs !== null));
+  await severalRounds();
+  expect(pcs.filter(({ runs }) => runs !== null)).toHaveLength(1);
+});
+
+it('an error while asking a PC is not its consent', async () => {
+  const [one, two] = await started(2);
+  two.isFlaky = true;
+  await order(one);
+  await severalRounds();
+  expect(mostAway).toBe(0);
+  expect((await one.rollout?.progress())?.get(two.identity.peer)).toBe('waiting');
+});
+
+it('the order of a removed PC is void', async () => {
+  const [laptop, desk] = await started(2);
+  await order(laptop);
+  await waitFor('both have it', () => pcs.every((pc) => pc.isUp && pc.runs === program.hash));
+  laptop.stop();
+  laptop.isRemoved = true;
+  const office = await Pc.add();
+  await office.start();
+  expect(desk.rollout?.orderedBy(laptop.identity.peer)).toBe('9.0.0');
+  expect(await desk.rollout?.onGet(office.identity.peer, `program/${program.hash}`)).toBe(null);
+  expect(await office.rollout?.onGet(desk.identity.peer, 'program/state')).toBe(null);
+});
+
+it.each([
+  ['0.0.9', true],
+  [version, true],
+  ['10.0.0', false],
+])('an order for version %s from before a PC joined is outdated there: %s', async (ordered, expected) => {
+  const { home, identity } = await Pc.add();
+  const signed = (at: number) =>
+    signOrder({ hash: program.hash, version: ordered, at, by: identity.peer }, identity.sign);
+  writeFileSync(home.identity, '');
+  expect(isOutdated(signed(Date.now() - 1_000), home, null)).toBe(expected);
+  // A person may go back on purpose.
+  expect(isOutdated(signed(Date.now() + 1_000), home, null)).toBe(false);
+});
+
+it('a PC that cannot unpack the package says why, and counts as failed', async () => {
+  const [one, two] = await started(2);
+  const hash = await hashOf(import.meta.filename);
+  cpSync(import.meta.filename, packageOf(one.home, hash));
+  writeChoice(one.home, { ...readChoice(one.home, installed), current: hash });
+  await one.rollout?.order(hash, '9.0.0');
+  await waitFor('it has failed', async () => (await one.rollout?.progress())?.get(two.identity.peer) === 'failed');
+  expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);
 });

@@ -5,6 +5,7 @@ import { pipe } from 'it-pipe';
 import { z } from 'zod';
 import { messageOf } from '../../../base/exit.ts';
 import { fromBytes, toBytes } from '../../../protocol/values/cbor.ts';
+import { RefusedError } from '../network.ts';
 import { drained } from './drained.ts';
 
 /**
@@ -86,7 +87,7 @@ export async function* get(stream: Stream, name: string): AsyncGenerator<Uint8Ar
     await wire.sendObject({ type: 'get', name });
     await stream.close();
     const answer = answerSchema.parse(await wire.next());
-    if (!answer.ok) throw new Error(answer.reason);
+    if (!answer.ok) throw new RefusedError(answer.reason);
     yield* wire.rest();
   } catch (error) {
     stream.abort(new Error(messageOf(error)));

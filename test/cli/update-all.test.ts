@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { follow, textOf } from '../../src/cli/update/everywhere.ts';
+import type { RolloutJson } from '../../src/daemon/program/routes.ts';
+
+type State = RolloutJson['pcs'][number]['state'];
+const rollout = (desk: State, office: State): RolloutJson => ({
+  pcs: [
+    { peer: 'a', name: 'desk', state: desk },
+    { peer: 'b', name: 'office', state: office },
+  ],
+  off: ['laptop'],
+});
+
+it.each([
+  ['a PC never gets further', rollout('updated', 'updating')],
+  ['the peer here never answers again', null],
+])('`peer update --all` ends if %s', async (_, answer) => {
+  const first = rollout('updating', 'waiting');
+  const timing = { everyMs: 1, stalledMs: 20, reconnectMs: 1 };
+  expect(
+    await follow(
+      first,
+      async () => answer,
+      () => {},
+      timing,
+    ),
+  ).toEqual(answer ?? first);
+});
+
+it('`peer update --all` names each PC with its state', () => {
+  expect(textOf(rollout('updated', null), { version: '9.0.0', hash: '' }).split('\n')).toEqual([
+    '1 PC updated to version 9.0.0',
+    '  desk: updated',
+    '  office: takes no updates from other PCs; update it there',
+    '  laptop: off; it gets the order when it is back',
+  ]);
+});
