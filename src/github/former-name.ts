@@ -1,5 +1,4 @@
 import type { TaskKey } from '../protocol/values/ids.ts';
-import { Limits } from '../protocol/values/limits.ts';
 import { issueIn, issueKey, pullKeyPrefix } from '../protocol/values/task-key.ts';
 import { type WatchKey, watchKeyOf } from '../protocol/watch.ts';
 import type { Mesh } from './watch/repository-watcher.ts';
@@ -22,7 +21,7 @@ export function withFormerName(mesh: Mesh, former: WatchKey): Mesh {
     },
     ownPulls: (repository) => {
       const pulls = [...mesh.ownPulls(formerly), ...mesh.ownPulls(repository)];
-      return [...new Map(pulls.map((pull) => [pull.number, pull])).values()].slice(-Limits.pullsPerMessage);
+      return [...new Map(pulls.map((pull) => [pull.number, pull])).values()];
     },
     followUps: (prefix) => {
       const before = formerPrefix(prefix);

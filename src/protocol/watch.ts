@@ -95,6 +95,11 @@ export const pullFactsSchema = extensible({
   /** When it was merged or closed, by GitHub's clock, and by whom. Absent: not known. */
   endedAt: wallMsSchema.optional(),
   endedBy: z.string().max(100).optional(),
+  /**
+   * Set if it needed nothing at that time: a hash of what GitHub and the mesh showed. A poller that computes the same one
+   * need not read it.
+   */
+  digest: z.string().max(32).optional(),
   at: wallMsSchema,
 });
 export type PullFacts = Readonly<z.infer<typeof pullFactsSchema>>;

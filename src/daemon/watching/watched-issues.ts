@@ -4,7 +4,7 @@ import { isPassing } from '../../base/retry.ts';
 import { followMs } from '../../facts/groups.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
-import type { FollowedRepository, FollowUpDraft, FollowUpTask, OwnPull } from '../../github/follow-up/follower.ts';
+import type { FollowedRepository, FollowUpDraft, FollowUpTask, OwnPull } from '../../github/follow-up/pull-mesh.ts';
 import { visibleText } from '../../github/issue-text.ts';
 import { fetchIssue } from '../../github/issues.ts';
 import type { Mesh, WatchedRepository } from '../../github/watch/repository-watcher.ts';
@@ -182,7 +182,7 @@ export class WatchedIssues implements Mesh {
   ownPulls(repository: RepositoryName): readonly OwnPull[] {
     const key = watchKeyOf(repository);
     const pulls = new Map<number, OwnPull>();
-    for (const { task, state } of this.#service.view().tasks()) {
+    for (const { task, state, pull: told } of this.#service.view().tasks()) {
       const { body } = task;
       if (state.phase.name !== 'done' || body.repository.type !== 'github' || body.source.type === 'pull') continue;
       const { pullRequest } = state.phase.result;
@@ -192,15 +192,16 @@ export class WatchedIssues implements Mesh {
         body.source.type === 'issue' && round !== undefined
           ? { number: body.source.number, askedAt: round.askedAt }
           : null;
-      pulls.set(pullRequest.number, { number: pullRequest.number, task: task.id, issue, heard: heardIn(state) });
+      pulls.set(pullRequest.number, { number: pullRequest.number, task: task.id, issue, heard: heardIn(state), told });
     }
-    return [...pulls.values()].slice(-Limits.pullsPerMessage);
+    return [...pulls.values()];
   }
 
   followUps(prefix: string): readonly FollowUpTask[] {
     return this.#about(prefix).map(({ task: { body }, state }) => ({
       key: body.key,
       hasEnded: isTerminal(state),
+      threads: body.source.type === 'pull' ? body.source.threads : [],
       cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
       commit: state.phase.name === 'done' ? state.phase.result.commit : null,
       answered:
@@ -258,7 +259,8 @@ export class WatchedIssues implements Mesh {
   }
 
   async tellPulls(pulls: readonly PullFacts[]): Promise<void> {
-    await this.#service.command({ type: 'pulls', pulls });
+    for (let from = 0; from < pulls.length; from += Limits.pullsPerMessage)
+      await this.#service.command({ type: 'pulls', pulls: pulls.slice(from, from + Limits.pullsPerMessage) });
   }
 }
 

@@ -11,16 +11,19 @@ interface Question<T> {
   /** For the error if GitHub refuses, such as `GitHub does not say who edited the issue`. */
   readonly problem: string;
   readonly fix: string;
+  /** Whether an answer is of use even if GitHub refuses some of its fields, which are then null. */
+  readonly isPartial?: boolean;
 }
 
 /** Asks what the REST API does not know. The repository decides which login is used. @throws ForgeError */
 export async function askGraphql<T>(
   octokit: Octokit,
   { owner, name }: RepositoryName,
-  { query, schema, problem, fix }: Question<T>,
+  { query, schema, problem, fix, isPartial }: Question<T>,
   variables: Readonly<Record<string, unknown>>,
 ): Promise<T> {
   const answer = await octokit.graphql(query, { owner, name, ...variables }).catch((error) => {
+    if (isPartial && schema.safeParse(error?.data).success) return error.data;
     throw refusalIn(error, problem, fix);
   });
   return parsed(schema, answer);

@@ -35,6 +35,10 @@ export class Quota {
     };
   }
 
+  isFree(now: number): boolean {
+    return this.freeAt(now) <= now;
+  }
+
   /** When the next poll may be sent: now, or once the quota is full again. */
   freeAt(now: number): WallMs {
     const { limit = 1, remaining = 1, resetAt = now } = this.known ?? {};

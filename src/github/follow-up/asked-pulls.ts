@@ -4,7 +4,7 @@ import type { Desk } from '../watch/handle.ts';
 import type { History } from '../watch/history.ts';
 import { memoryMs } from '../watch/triggers.ts';
 import type { PullClient } from './client.ts';
-import type { OwnPull, PullMesh } from './follower.ts';
+import type { OwnPull, PullMesh } from './pull-mesh.ts';
 
 interface Parts {
   readonly client: Pick<PullClient, 'obstacleTo'>;

@@ -145,11 +145,6 @@ export class CheckClient {
     );
   }
 
-  /** The names of the checks that must pass before GitHub merges anything into the branch. */
-  async requiredOn(where: Where, branch: string): Promise<ReadonlySet<string>> {
-    return (await this.rulesOf(where, branch)).checks;
-  }
-
   async rulesOf(where: Where, branch: string): Promise<MergeRules> {
     const id = `${where.owner}/${where.repo} ${branch}`;
     const known = this.#rules.get(id);
@@ -251,9 +246,10 @@ export class CheckClient {
     return unlessHidden(asked.then(({ data }) => parsed(jobSchema, data)));
   }
 
-  async #failureOf(where: Where, { job: id }: Check): Promise<Pick<FailedCheck, 'step' | 'log'>> {
+  async #failureOf(where: Where, { job: id }: Check): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
     const job = await this.#jobOf(where, id);
     if (id === null || job === null) return { step: null, log: null };
+    if (job.steps?.length === 0) return { step: null, log: null, hasNoSteps: true };
     const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
     const asked = this.#octokit.rest.actions.downloadJobLogsForWorkflowRun({ ...where, job_id: id });
     // An old log has expired.

@@ -4,15 +4,20 @@ import { clip } from '../../base/lines.ts';
 import { commitIdSchema, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
-import { parsed } from '../api/answers.ts';
+import { parsed, unlessHidden } from '../api/answers.ts';
+import type { MergeRules } from '../api/branch-rules.ts';
 import { type RepositoryName, stateOf } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
+import type { Quota } from '../api/quota.ts';
+import { threadAnsweredIn } from '../text/replies.ts';
 import { AutoMerge } from './auto-merge.ts';
-import { Awaited, type Wait } from './awaited.ts';
 import { CheckClient } from './checks.ts';
-import { MergeQueue } from './merge-queue.ts';
-import type { Check, Decision, LineComment, OpenPull, Review } from './open-pull.ts';
-import { type Conversations, readConversations } from './resolved-threads.ts';
+import { missingOwners } from './code-owners.ts';
+import { type QueueState, queueStateIn, removalOf } from './merge-queue.ts';
+import type { Check, Decision, LineComment, OpenPull, Review, Wait } from './open-pull.ts';
+import { type Row, readOverview } from './overview.ts';
+import type { Action, Answers, Question } from './plan/state.ts';
+import { readConversations } from './resolved-threads.ts';
 
 const pageSize = 100;
 
@@ -43,7 +48,8 @@ const pullSchema = z.object({
   maintainer_can_modify: z.boolean().optional(),
   mergeable_state: z.string().optional(),
   requested_reviewers: z.array(z.unknown()).nullish(),
-  requested_teams: z.array(z.unknown()).nullish(),
+  requested_teams: z.array(z.object({ slug: z.string() })).nullish(),
+  changed_files: z.int().optional(),
 });
 
 function forkOf({ head, base }: z.infer<typeof pullSchema>): OpenPull['fork'] {
@@ -119,6 +125,14 @@ const reviewSchema = z
   .object({ id: z.int(), user: userSchema, body: z.string(), submitted_at: timeSchema.optional() })
   .transform(({ id, user, body, submitted_at: at }): Review => ({ id, by: nameOf(user), body, at: at ?? wallMs(0) }));
 
+/** A reply that GitHub refused in its thread is in the conversation. This puts it where it belongs. */
+function asReply({ user, body, created_at }: Comment, onLines: readonly LineComment[]): readonly LineComment[] {
+  const [thread, at] = [threadAnsweredIn(body ?? ''), wallMs(Date.parse(created_at))];
+  const before = onLines.findLast((one) => one.thread === thread && one.at <= at);
+  // Threads are sorted by id, and the ids in a conversation are from another sequence.
+  return before ? [{ ...before, id: before.id + 0.5, by: nameOf(user), body: body ?? '', at, editedAt: at }] : [];
+}
+
 /** What all PCs are told of a pull request. `waits`: what it needs of people. */
 export function factsOf(
   repository: RepositoryName,
@@ -153,15 +167,23 @@ export class PullClient {
   readonly #octokit: Octokit;
   readonly checks: CheckClient;
   readonly autoMerge: AutoMerge;
-  readonly queue: MergeQueue;
-  readonly awaited: Awaited;
+  readonly #mayQuery: () => boolean;
 
-  constructor(octokit: Octokit, now: () => number) {
+  /** `graphql` is the quota of the login for queries. */
+  constructor(octokit: Octokit, now: () => number, graphql?: Quota) {
     this.#octokit = octokit;
     this.checks = new CheckClient(octokit, now);
     this.autoMerge = new AutoMerge(octokit);
-    this.queue = new MergeQueue(octokit);
-    this.awaited = new Awaited(octokit, this.checks, now);
+    this.#mayQuery = () => graphql === undefined || graphql.isFree(now());
+  }
+
+  /** Empty while the rest of the quota for queries is reserved for the person. */
+  async overview(
+    repository: RepositoryName,
+    numbers: readonly number[],
+    isMerging = false,
+  ): Promise<ReadonlyMap<number, Row> | null> {
+    return this.#mayQuery() ? readOverview(this.#octokit, repository, numbers, isMerging) : new Map();
   }
 
   /**
@@ -194,9 +216,11 @@ export class PullClient {
         if (body == null || !isRequest(body)) return [];
         return [{ id, by: nameOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
       });
+    const conversation = await issues.comments(number);
+    const onLines = parsed(z.array(commentSchema), await this.#octokit.paginate(pulls.listReviewComments, about));
     const requests = [
       ...requestsIn(during).map((one) => ({ ...one, ...(issue !== null && { issue: issue.number }) })),
-      ...requestsIn(await issues.comments(number)),
+      ...requestsIn(conversation),
     ];
     return {
       ...{
@@ -216,15 +240,63 @@ export class PullClient {
       },
       ...{ base: base.ref, isMergeable: pull.mergeable, isBehind: pull.mergeable_state === 'behind' },
       askedReviewers: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
-      comments: parsed(z.array(commentSchema), await this.#octokit.paginate(pulls.listReviewComments, about)),
+      askedTeams: pull.requested_teams?.map(({ slug }) => slug) ?? [],
+      isEmpty: pull.changed_files === 0,
+      comments: [...onLines, ...conversation.flatMap((comment) => asReply(comment, onLines))],
       reviews: [...parsed(z.array(reviewSchema), askingIn(reviews)), ...requests],
       decision: decisionIn(reviews),
       checks: await this.checks.of({ owner, repo: name }, head.sha),
     };
   }
 
-  conversationsOf({ repository, number }: OpenPull): Promise<Conversations> {
-    return readConversations(this.#octokit, repository, number);
+  async queueStateOf({ repository, number }: OpenPull): Promise<QueueState> {
+    return queueStateIn(await new IssueClient(this.#octokit, repository).events(number));
+  }
+
+  async answer(pull: OpenPull, { topic, checks }: Question): Promise<Answers[keyof Answers]> {
+    const where = { owner: pull.repository.owner, repo: pull.repository.name };
+    switch (topic) {
+      case 'owners':
+        return missingOwners(this.#octokit, pull);
+      case 'conversations':
+        return unlessHidden(readConversations(this.#octokit, pull.repository, pull.number));
+      case 'baseChecks':
+        return this.checks.ofBranch(where, pull.base);
+      case 'failures':
+        return this.checks.failures(where, checks);
+      case 'removal': {
+        const removal = await removalOf(this.#octokit, pull);
+        return removal && { ...removal, checks: removal.commit ? await this.checks.of(where, removal.commit) : [] };
+      }
+    }
+  }
+
+  /** Returns whether the pull request or its checks have changed. */
+  async write(
+    pull: OpenPull,
+    action: Exclude<Action, { type: 'submit' | 'cancel' | 'warn' }>,
+    rules: MergeRules,
+  ): Promise<boolean> {
+    const { repository, number } = pull;
+    const where = { owner: repository.owner, repo: repository.name };
+    switch (action.type) {
+      case 'say': {
+        const marker = `<!-- issue-mesh: ${action.id} -->`;
+        const body = `${action.text}\n\n${marker}`;
+        await new IssueClient(this.#octokit, repository).commentOnce(number, [{ marker, body }]);
+        return false;
+      }
+      case 'rerun':
+        return this.checks.repeat(where, action.checks);
+      case 'retitle':
+        await this.#octokit.rest.pulls.update({ ...where, pull_number: number, title: action.title });
+        return true;
+      case 'auto-merge':
+        return this.autoMerge.enable(pull, action.isRepaired, rules.checks);
+      case 'update-branch':
+        await this.autoMerge.update(pull);
+        return true;
+    }
   }
 
   /** Why the mesh cannot do what somebody has asked for on the pull request at this time. Null if it can. */
@@ -240,10 +312,5 @@ export class PullClient {
   async wasOpen({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<boolean> {
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo: name, pull_number: number });
     return (parsed(pullSchema, data).closed_at ?? Number.POSITIVE_INFINITY) > at;
-  }
-
-  /** Writes a comment on the pull request, unless it has one with this marker. */
-  say({ repository, number }: OpenPull, marker: string, text: string): Promise<void> {
-    return new IssueClient(this.#octokit, repository).commentOnce(number, [{ marker, body: `${text}\n\n${marker}` }]);
   }
 }

@@ -1,77 +1,18 @@
 import { messageOf } from '../../base/exit.ts';
 import { isPassing } from '../../base/retry.ts';
-import type { Source } from '../../protocol/record.ts';
-import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
-import { keyAgain, pullIn, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import type { PullFacts, Watch } from '../../protocol/watch.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import type { PullFacts } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { factsOf, type PullClient } from './client.ts';
-import { FailedChecks } from './failed-checks.ts';
-import { Merging } from './merging.ts';
-import { type LineComment, type OpenPull, pullsKept } from './open-pull.ts';
-import { promptOf, titleOf } from './prompt.ts';
-import { hasGivenUp, type Known, type Need, needOf, sourceOf } from './pull-to-task.ts';
-import { afterRemoval } from './removals.ts';
-
-/** A pull request that the mesh looks after. */
-export interface OwnPull {
-  readonly number: number;
-  /** The task that opened it. Null: somebody else has opened it. */
-  readonly task: TaskId | null;
-  /** The issue that it answers, and when somebody asked for the task. */
-  readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
-  /** The comments that its agent heard while it worked. */
-  readonly heard?: readonly number[];
-  /** When a person last asked the mesh to look after somebody else's. */
-  readonly askedAt?: WallMs;
-}
-
-/** Another task about the same pull request. */
-export interface FollowUpTask {
-  readonly key: TaskKey;
-  readonly hasEnded: boolean;
-  readonly cancelledAt: WallMs | null;
-  /** What it has pushed. */
-  readonly commit: CommitId | null;
-  /** The reviews whose own text it has answered, and the comments in the conversation. */
-  readonly answered: readonly number[];
-}
-
-export interface FollowUpDraft {
-  readonly key: TaskKey;
-  readonly title: string;
-  readonly prompt: string;
-  readonly source: Extract<Source, { type: 'pull' }>;
-  readonly base: string;
-  /** Absent: that of the first task. */
-  readonly repository?: { readonly type: 'github' } & RepositoryName;
-}
-
-export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
-
-/** What the follower needs from the mesh. */
-export interface PullMesh {
-  /** The mesh's pull requests in a repository that may still be open. */
-  ownPulls(repository: RepositoryName): readonly OwnPull[];
-  /** Whether so many tasks are open that no other can start. */
-  isFull(): boolean;
-  /** All tasks whose key starts with the prefix. */
-  followUps(prefix: string): readonly FollowUpTask[];
-  /**
-   * Submits a task with the limits of the first one, or else with those of the watch. Returns false if it has to be
-   * submitted again.
-   */
-  followUp(first: TaskId | null, draft: FollowUpDraft, repository: FollowedRepository): Promise<boolean>;
-  /** Cancels the open tasks whose key starts with the prefix. */
-  cancelFollowUps(prefix: string, reason: string): Promise<void>;
-  /** Tells the owner of this PC why a pull request gets no attention. */
-  warnOfPull(repository: RepositoryName, number: number, problem: string): void;
-  /** Tells the owner of this PC why pull requests are not merged automatically. */
-  warnOfMerging(repository: RepositoryName, problem: string): void;
-  tellPulls(pulls: readonly PullFacts[]): Promise<void>;
-}
+import { type LineComment, type OpenPull, placeOf } from './open-pull.ts';
+import { digestOf, type Row } from './overview.ts';
+import { carryOut } from './plan/loop.ts';
+import { isNextToMerge } from './plan/plan.ts';
+import { type Action, type Memory, noMemory, type Outcome, type Snapshot } from './plan/state.ts';
+import { waitsOf } from './plan/waits.ts';
+import { type FollowedRepository, type FollowUpTask, type OwnPull, type PullMesh, topicOf } from './pull-mesh.ts';
 
 export interface FollowerParts {
   readonly client: PullClient;
@@ -99,94 +40,118 @@ export interface FollowerParts {
 
 /** How often to read a closed pull request again, because somebody may reopen it. */
 const lookAgainMs = 5 * 60_000;
-/**
- * The most follow-ups for one pull request. Without a limit, a service that reviews every new commit would cause costs
- * for ever.
- */
-const maxFollowUps = 20;
 /** How often to repeat an unchanged state, for peers that have started since. */
 const tellAgainMs = 5 * 60_000;
 
-/** Looks after the open pull requests of one repository until they are merged or closed. */
+/** One pull request, as this poller knows it. */
+interface Followed {
+  memory: Memory;
+  readAt: number;
+  /** What the mesh was last told, and when. */
+  told: { readonly facts: PullFacts; readonly at: number } | null;
+  /** Why it could not be looked after at the last poll. */
+  problem: string | null;
+  isNext: boolean;
+}
+
+/** Looks after the open pull requests of one repository: it reads, and does what `plan` decides. */
 export class Follower {
   readonly #parts: FollowerParts;
   /** By number. */
-  readonly #ended = new Map<number, PullFacts>();
-  /** By number. */
-  readonly #problems = new Map<number, string>();
-  /** Needs that get no further task. Some never had one, for example because the budget is spent. */
-  readonly #settled = new Map<TaskKey, true>();
-  /** Reviews whose threads were all resolved at this time. */
-  readonly #resolved = new Map<TaskKey, WallMs>();
-  /** What people were asked for: by pull request and event. */
-  readonly #asked = new Map<string, true>();
-  readonly #failed: FailedChecks;
-  readonly #merging: Merging;
-  #told = { text: '', at: 0 };
+  #followed = new Map<number, Followed>();
+  /** Since when GitHub gives no overview. */
+  #failingSince: number | null = null;
+  /** Why the repository's pull requests are not merged automatically, although a person wants that. */
+  mergeProblem: string | null = null;
 
   constructor(parts: FollowerParts) {
     this.#parts = parts;
-    this.#failed = new FailedChecks(parts.client, parts.now);
-    this.#merging = new Merging(parts.client, (repository, problem) => parts.mesh.warnOfMerging(repository, problem));
   }
 
-  /** Why the repository's pull requests are not merged automatically, although a person wants that. */
-  get mergeProblem(): string | null {
-    return this.#merging.problem;
-  }
-
-  /**
-   * Checks each pull request. A problem with one does not stop the others. @throws ForgeError if GitHub does not
-   * answer.
-   */
+  /** A problem with one pull request does not stop the others. @throws ForgeError if GitHub does not answer. */
   async look(repository: FollowedRepository): Promise<void> {
-    await this.#merging.begin(repository, repository.autoMerge === true);
-    const facts: PullFacts[] = [];
-    for (const own of [...this.#parts.mesh.ownPulls(repository), ...this.#parts.adopted(repository)]) {
-      try {
-        facts.push(await this.#lookAt(repository, own));
-        this.#problems.delete(own.number);
-      } catch (error) {
-        if (isPassing(error) && error instanceof ForgeError && error.status === null) throw error;
-        this.#warn(repository, own, messageOf(error));
+    const { client, mesh, adopted, now } = this.#parts;
+    const isMerging = repository.autoMerge === true;
+    const problem = isMerging ? await client.autoMerge.problemIn(repository) : null;
+    if (problem !== null && problem !== this.mergeProblem) mesh.warnOfMerging(repository, problem);
+    this.mergeProblem = problem;
+    const pulls = [...mesh.ownPulls(repository), ...adopted(repository)].map((own) => {
+      const fresh = { memory: noMemory, readAt: 0, told: null, problem: null, isNext: false };
+      return { own, followed: this.#followed.get(own.number) ?? fresh };
+    });
+    this.#followed = new Map(pulls.map(({ own, followed }) => [own.number, followed]));
+    const unmerged = pulls.flatMap(({ own, followed }) =>
+      lastFacts(own, followed)?.state === 'merged' ? [] : own.number,
+    );
+    const rows = await client.overview(repository, unmerged, isMerging);
+    this.#failingSince = rows === null ? (this.#failingSince ?? now()) : null;
+    // One failed query must not cause a thousand reads.
+    const skipsResting = this.#failingSince !== null && now() - this.#failingSince < lookAgainMs;
+    const news: PullFacts[] = [];
+    try {
+      for (const { own, followed } of pulls) {
+        if (skipsResting && lastFacts(own, followed)?.digest !== undefined) continue;
+        const facts = await this.#lookAt(repository, own, followed, rows?.get(own.number)).catch((error: unknown) =>
+          this.#report(repository, own, followed, error),
+        );
+        if (facts !== null && this.#isNews(followed, facts)) news.push(facts);
       }
+    } finally {
+      if (news.length > 0) await mesh.tellPulls(news);
     }
-    await this.#tell(facts);
   }
 
-  #warn(repository: RepositoryName, { number }: OwnPull, problem: string): void {
-    if (this.#problems.get(number) === problem) return;
-    keepNewest(this.#problems, number, problem, pullsKept);
-    this.#parts.mesh.warnOfPull(repository, number, problem);
+  #report(repository: RepositoryName, { number }: OwnPull, followed: Followed, error: unknown): null {
+    if (isPassing(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
+    if (followed.problem !== messageOf(error)) this.#parts.mesh.warnOfPull(repository, number, messageOf(error));
+    followed.problem = messageOf(error);
+    return null;
   }
 
-  async #lookAt(repository: FollowedRepository, own: OwnPull): Promise<PullFacts> {
-    const { client, mesh, now } = this.#parts;
-    const ended = this.#ended.get(own.number);
-    if (ended !== undefined && now() - ended.at < lookAgainMs) return ended;
-    this.#ended.delete(own.number);
+  #isNews(followed: Followed, facts: PullFacts): boolean {
+    const { told } = followed;
+    const now = this.#parts.now();
+    followed.problem = null;
+    const isSame = told !== null && JSON.stringify({ ...told.facts, at: 0 }) === JSON.stringify({ ...facts, at: 0 });
+    if (isSame && now - told.at < tellAgainMs) return false;
+    followed.told = { facts, at: now };
+    return true;
+  }
+
+  async #lookAt(repository: FollowedRepository, own: OwnPull, followed: Followed, row?: Row): Promise<PullFacts> {
+    const { client, mesh, isRequest, isStopped, continuedAt, now } = this.#parts;
     const prefix = pullKeyPrefix(repository, own.number);
-    // Before GitHub is asked: a task that ends in between has answered what GitHub still shows as open.
-    const earlier = mesh.followUps(prefix);
-    const found = await client.read(repository, own.number, this.#parts.isRequest, own.issue);
-    const pull = typeof found === 'string' ? found : await this.#withoutOrders(found, own);
-    const waits = typeof pull === 'string' ? [] : await client.awaited.of(pull);
-    const isStopped = typeof pull !== 'string' && this.#parts.isStopped(topicOf(own));
-    const facts = { ...factsOf(repository, own.number, pull, waits, now()), isStopped };
-    if (typeof pull === 'string') {
-      await mesh.cancelFollowUps(prefix, `the pull request was ${pull}`);
-      keepNewest(this.#ended, own.number, facts, pullsKept);
-    } else if (facts.isStopped) {
-      await mesh.cancelFollowUps(prefix, `the work on #${topicOf(own).number} was stopped on GitHub`);
-    } else {
-      for (const { on, text } of waits)
-        if (text !== null) await this.#ask(pull, `waits for ${encodeURIComponent(on)}`, text);
-      const mayMerge = repository.autoMerge === true && own.task !== null;
-      const isRepaired = redCommitsIn(earlier, pull.head) > 0;
-      const hasChanged = mayMerge && (await this.#merging.advance(pull, isRepaired));
-      if (!hasChanged) await this.#consider(pull, own, earlier, repository);
+    const tasks = mesh.followUps(prefix);
+    const last = lastFacts(own, followed);
+    const digest = (): string | undefined => {
+      const progress = tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort();
+      const orders = [isStopped(topicOf(own)), continuedAt(topicOf(own).number), own.askedAt];
+      return row && digestOf(own.number, row, [progress, orders, this.#mayMerge(repository, own)], now());
+    };
+    if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: now() };
+    const isClosed = last?.state === 'closed' && now() - followed.readAt < lookAgainMs;
+    const state = last?.state === 'merged' ? 'merged' : (row?.state ?? (isClosed ? 'closed' : 'open'));
+    if (state === 'open') followed.readAt = now();
+    const found = state === 'open' ? await client.read(repository, own.number, isRequest, own.issue) : state;
+    if (typeof found === 'string') {
+      followed.isNext = false;
+      if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${found}`);
+      return last?.state === found ? last : factsOf(repository, own.number, found, [], now());
     }
-    return facts;
+    const snapshot = await this.#snapshot(repository, own, await this.#withoutOrders(found, own), tasks, row);
+    followed.isNext = isNextToMerge(found);
+    const isResting = await carryOut(snapshot, followed, now(), {
+      answer: (question) => client.answer(found, question),
+      perform: (action) => this.#perform(repository, snapshot, followed, action),
+    });
+    const waits = waitsOf({ ...snapshot, memory: followed.memory, now: now() });
+    const facts = { ...factsOf(repository, own.number, found, waits, now()), isStopped: snapshot.isStopped };
+    // The REST API may lag behind the overview.
+    return isResting && row?.headRefOid === found.head ? { ...facts, digest: digest() } : facts;
+  }
+
+  #mayMerge({ autoMerge }: FollowedRepository, { task }: OwnPull): boolean {
+    return autoMerge === true && task !== null && this.mergeProblem === null;
   }
 
   async #withoutOrders(pull: OpenPull, own: OwnPull): Promise<OpenPull> {
@@ -199,145 +164,70 @@ export class Follower {
     return { ...pull, comments: pull.comments.filter(isOther), reviews: pull.reviews.filter(isOther) };
   }
 
-  async #tell(facts: readonly PullFacts[]): Promise<void> {
-    const now = this.#parts.now();
-    const text = JSON.stringify(facts.map(({ at, ...same }) => same));
-    if (facts.length === 0 || (text === this.#told.text && now - this.#told.at < tellAgainMs)) return;
-    this.#told = { text, at: now };
-    await this.#parts.mesh.tellPulls(facts);
-  }
-
-  async #consider(
-    pull: OpenPull,
-    own: OwnPull,
-    earlier: readonly FollowUpTask[],
+  async #snapshot(
     repository: FollowedRepository,
-  ): Promise<void> {
-    const { mesh } = this.#parts;
-    if (mesh.isFull()) return;
-    if (!(await this.#isRead(pull, own, earlier))) return;
-    const isBusy = earlier.some(({ hasEnded }) => !hasEnded);
-    // One at a time: the next one starts from its commit.
-    const found = isBusy
-      ? null
-      : ((await this.#openNeedOf(pull, own, earlier)) ??
-        (await afterRemoval(this.#parts.client, pull, await this.#known(pull, own, earlier))));
-    if (found === null) return;
-    if (found.why === 'people') return void (await this.#ask(pull, found.event, found.text));
-    const { obstacle = null } = pull;
-    if (obstacle !== null)
-      return void (await this.#ask(pull, 'no access', `**issue-mesh** cannot continue here: ${obstacle}.`));
-    // A new commit takes it out of the queue. Only a person who asks for a change wants that.
-    if (found.why !== 'reviews' && (await this.#parts.client.queue.has(pull))) return;
-    const need = found.why === 'checks' ? await this.#failed.worthFixing(pull, found) : found;
-    if (need === null) return;
-    if (new Set(earlier.map(({ key }) => key)).size >= maxFollowUps) {
-      this.#settle(need.key);
-      return mesh.warnOfPull(
-        pull.repository,
-        own.number,
-        `it has had ${maxFollowUps} follow-ups, the limit: a person must continue`,
-      );
-    }
-    const failed = need.why === 'checks' ? await this.#failed.explained(pull, need) : [];
-    const draft = { key: need.key, title: titleOf(pull, need), prompt: promptOf(pull, need, failed) };
-    const source = { ...sourceOf(pull, need), ...(own.task === null && { adopted: true as const }) };
-    const isSettled = await mesh.followUp(own.task, { ...draft, source, base: pull.base }, repository);
-    if (isSettled) this.#settle(need.key);
-  }
-
-  #settle(key: TaskKey): void {
-    keepNewest(this.#settled, key, true, pullsKept);
-  }
-
-  /**
-   * Whether a person with write access has asked for work on the newest commit. In a fork, strangers can push after
-   * that, and an agent would run what nobody has read.
-   */
-  async #isRead(pull: OpenPull, { askedAt = wallMs(0) }: OwnPull, earlier: readonly FollowUpTask[]): Promise<boolean> {
-    const { fork, head, author } = pull;
-    if (fork === null || fork.pushedAt <= askedAt || earlier.some(({ commit }) => commit === head)) return true;
-    if (await this.#parts.mayAsk(author)) return true;
-    const text = 'There are new commits by somebody without write access. Read them, then comment `/peer` again.';
-    await this.#ask(pull, `unread ${head}`, text);
-    return false;
-  }
-
-  /** Asks people for something on the pull request. Returns false if it has done so before. */
-  async #ask(pull: OpenPull, event: string, text: string): Promise<boolean> {
-    const key = `${pull.url} ${event}`;
-    if (this.#asked.has(key)) return false;
-    await this.#parts.client.say(pull, `<!-- issue-mesh: ${event} -->`, text);
-    keepNewest(this.#asked, key, true, pullsKept);
-    return true;
-  }
-
-  /** Without the threads that a person has resolved. GitHub is asked about them only if one seems to need an answer. */
-  async #openNeedOf(pull: OpenPull, own: OwnPull, earlier: readonly FollowUpTask[]): Promise<Need | null> {
-    const { client, now } = this.#parts;
-    const need = await this.#needOf(pull, own, earlier);
-    if (need?.why !== 'reviews' || need.threads.length === 0) return need;
-    if (now() - (this.#resolved.get(need.key) ?? 0) < lookAgainMs) return null;
-    const { resolved } = await client.conversationsOf(pull);
-    const comments = pull.comments.filter(({ thread }) => !resolved.has(thread));
-    const open = await this.#needOf({ ...pull, comments }, own, earlier);
-    if (open === null) keepNewest(this.#resolved, need.key, now(), pullsKept);
-    return open;
-  }
-
-  async #needOf(found: OpenPull, own: OwnPull, earlier: readonly FollowUpTask[]): Promise<Need | null> {
-    const pull = own.task === null ? withoutAuthor(found) : found;
-    const known = await this.#known(pull, own, earlier);
-    if (hasGivenUp(pull, known)) await this.#giveUp(pull, known.redCommits);
-    return needOf(pull, known);
-  }
-
-  async #known(pull: OpenPull, own: OwnPull, earlier: readonly FollowUpTask[]): Promise<Known> {
-    const { now, mayAsk } = this.#parts;
-    const logins = [...new Set([...pull.comments, ...pull.reviews].map(({ by }) => by))];
-    const allowed = new Map<string, boolean>();
-    for (const login of logins) allowed.set(login, await mayAsk(login));
-    const continuedAt = this.#parts.continuedAt(topicOf(own).number) ?? 0;
-    const isStopped = (key: TaskKey): boolean =>
-      earlier.some((one) => one.key === key && one.cancelledAt !== null && one.cancelledAt < continuedAt);
+    own: OwnPull,
+    pull: OpenPull,
+    tasks: readonly FollowUpTask[],
+    row?: Row,
+  ): Promise<Snapshot> {
+    const { client, mesh, mayAsk, isStopped, continuedAt } = this.#parts;
+    const people = [...pull.comments, ...pull.reviews].map(({ by }) => by);
+    const writers = new Set<string>();
+    for (const login of new Set(pull.fork === null ? people : [...people, pull.author]))
+      if (await mayAsk(login)) writers.add(login);
     return {
-      now: now(),
-      renewed: (key) => (isStopped(key) ? keyAgain(key, continuedAt) : key),
-      isAnswered: (key) => this.#settled.has(key) || earlier.some((one) => one.key === key),
-      hasReply: (review) => own.heard?.includes(review) || earlier.some(({ answered }) => answered.includes(review)),
-      mayAsk: (login) => allowed.get(login) ?? false,
-      redCommits: redCommitsIn(earlier, pull.head),
+      pull,
+      own,
+      tasks,
+      writers,
+      rules: await client.checks.rulesOf(placeOf(pull), pull.base),
+      queue: await client.queueStateOf(pull),
+      seesAllChecks: client.checks.seesAll(placeOf(pull)),
+      areChecksTracked: row?.checks != null,
+      isStopped: isStopped(topicOf(own)),
+      continuedAt: continuedAt(topicOf(own).number),
+      isFull: mesh.isFull(),
+      mayMerge: this.#mayMerge(repository, own),
+      isOtherNext: [...this.#followed].some(([number, { isNext }]) => isNext && number !== own.number),
     };
   }
 
-  async #giveUp(pull: OpenPull, redCommits: number): Promise<void> {
-    const { repository, number, head } = pull;
-    const text = `The checks still fail after ${redCommits} attempts to fix them, so this needs a person. Push a commit, and the mesh continues from there.`;
-    if (!(await this.#ask(pull, `stopped at ${head}`, text))) return;
-    this.#parts.mesh.warnOfPull(repository, number, `its checks still fail after ${redCommits} attempts to fix them`);
+  async #perform(
+    repository: FollowedRepository,
+    snapshot: Snapshot,
+    followed: Followed,
+    action: Action,
+  ): Promise<Outcome> {
+    const { client, mesh } = this.#parts;
+    const { pull, own, rules } = snapshot;
+    switch (action.type) {
+      case 'submit':
+        return (await mesh.followUp(own.task, action.draft, repository)) ? 'changed' : 'later';
+      case 'cancel':
+        await mesh.cancelFollowUps(pullKeyPrefix(repository, own.number), action.reason);
+        // A task that is being published cannot be cancelled.
+        return 'later';
+      case 'warn':
+        mesh.warnOfPull(repository, own.number, action.problem);
+        return 'done';
+    }
+    try {
+      const hasChanged = await client.write(pull, action, rules);
+      followed.isNext ||= action.type === 'update-branch';
+      return hasChanged ? 'changed' : 'done';
+    } catch (error) {
+      if (!(error instanceof ForgeError) || isPassing(error) || error.code === 'unauthorized') throw error;
+      // For example, the conversation is locked. The other steps go on without this one.
+      const isMerging = action.type === 'auto-merge' || action.type === 'update-branch';
+      if (isMerging) mesh.warnOfMerging(repository, `#${own.number}: ${error.message}`);
+      else mesh.warnOfPull(repository, own.number, error.message);
+      return 'done';
+    }
   }
 }
 
-/** Where people stop and continue the work. */
-const topicOf = ({ number, issue }: OwnPull): NonNullable<OwnPull['issue']> => issue ?? { number, askedAt: wallMs(0) };
-
-/** The author of an adopted pull request answers reviewers, too. What they have answered needs nothing more. */
-function withoutAuthor(pull: OpenPull): OpenPull {
-  const threads = Map.groupBy(pull.comments, ({ thread }) => thread);
-  const isAnswered = ({ thread }: LineComment): boolean =>
-    threads.get(thread)?.reduce((a, b) => (b.id > a.id ? b : a)).by === pull.author;
-  return {
-    ...pull,
-    comments: pull.comments.filter((comment) => !isAnswered(comment)),
-    reviews: pull.reviews.filter(({ by, isComment }) => isComment === true || by !== pull.author),
-  };
-}
-
-/** How many commits in a row the mesh has made for failed checks, up to `head`. A person's commit resets the count. */
-function redCommitsIn(tasks: readonly FollowUpTask[], head: CommitId): number {
-  const last = tasks.find(({ key, commit }) => commit === head && pullIn(key)?.event.need === 'checks');
-  if (last === undefined) return 0;
-  const before = pullIn(last.key)?.event.id as CommitId;
-  const others = tasks.filter((task) => task !== last);
-  return 1 + redCommitsIn(others, before);
+/** The newest state that this poller or another one has found. */
+function lastFacts({ told: others = null }: OwnPull, { told }: Followed): PullFacts | null {
+  return told === null || (others !== null && others.at > told.facts.at) ? others : told.facts;
 }

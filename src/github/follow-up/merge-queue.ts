@@ -1,11 +1,10 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { unlessHidden } from '../api/answers.ts';
 import { askGraphql } from '../api/graphql.ts';
-import { IssueClient, type IssueEvent } from '../api/issue-client.ts';
-import { type OpenPull, pullsKept } from './open-pull.ts';
+import type { IssueEvent } from '../api/issue-client.ts';
+import type { OpenPull } from './open-pull.ts';
 
 /** GitHub has thrown a pull request out of the merge queue. */
 export interface Removal {
@@ -47,38 +46,19 @@ const last = {
   fix: 'let the token read pull requests',
 };
 
-/** What GitHub's merge queue does with pull requests. All methods throw ForgeError. */
-export class MergeQueue {
-  readonly #octokit: Octokit;
-  /** By pull request, for as long as nothing happens to it. */
-  readonly #known = new Map<string, { readonly at: string; readonly removal: Removal | null }>();
+/** `queued`: GitHub tests it together with others, and merges it. `removed`: by the queue itself, in this event. */
+export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly event: number };
 
-  constructor(octokit: Octokit) {
-    this.#octokit = octokit;
-  }
+/** `events` are those of the pull request, oldest first. */
+export function queueStateIn(events: readonly IssueEvent[]): QueueState {
+  const last = events.findLast(({ event }) => event.endsWith('_merge_queue'));
+  if (last !== undefined && isByQueue(last)) return { type: 'removed', event: last.id };
+  return { type: last?.event === 'added_to_merge_queue' ? 'queued' : 'none' };
+}
 
-  /** Whether it is in the queue: GitHub tests it together with others, and merges it. */
-  async has(pull: OpenPull): Promise<boolean> {
-    return (await this.#lastEvent(pull))?.event === 'added_to_merge_queue';
-  }
-
-  /** Why GitHub has removed it. Null if it has not, if a person did it, or if somebody has pushed since. */
-  async removalOf(pull: OpenPull): Promise<Removal | null> {
-    const event = await this.#lastEvent(pull);
-    if (event === undefined || !isByQueue(event)) return null;
-    const at = `${event.id} ${pull.head}`;
-    const known = this.#known.get(pull.url);
-    if (known?.at === at) return known.removal;
-    const asked = askGraphql(this.#octokit, pull.repository, last, { number: pull.number });
-    const { reason, beforeCommit } = (await unlessHidden(asked)) ?? {};
-    const isOver = reason === undefined || reason === 'merged';
-    const removal = isOver ? null : { reason: reason ?? 'unknown', commit: beforeCommit?.oid ?? null };
-    keepNewest(this.#known, pull.url, { at, removal }, pullsKept);
-    return removal;
-  }
-
-  async #lastEvent({ repository, number }: OpenPull) {
-    const events = await new IssueClient(this.#octokit, repository).events(number);
-    return events.findLast(({ event }) => event.endsWith('_merge_queue'));
-  }
+/** Why the queue has removed it. Null if it was merged, or if somebody has pushed since. @throws ForgeError */
+export async function removalOf(octokit: Octokit, { repository, number }: OpenPull): Promise<Removal | null> {
+  const { reason, beforeCommit } = (await unlessHidden(askGraphql(octokit, repository, last, { number }))) ?? {};
+  const isOver = reason === undefined || reason === 'merged';
+  return isOver ? null : { reason: reason ?? 'unknown', commit: beforeCommit?.oid ?? null };
 }

@@ -2,8 +2,13 @@ import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../api/github.ts';
 
-/** Of how many pull requests a repository's poller remembers what it has seen and done. The rest is looked up again. */
-export const pullsKept = 1_000;
+/** Something that a pull request needs before GitHub merges it, and that only a person can do. */
+export interface Wait {
+  /** Such as `license/cla`, or `a review by @acme/web`. */
+  readonly on: string;
+  /** What to say on the pull request. Null: GitHub has told these people itself. */
+  readonly text: string | null;
+}
 
 /** A comment on lines of a pull request. */
 export interface LineComment {
@@ -60,6 +65,8 @@ export interface FailedCheck extends Check {
   readonly log: string | null;
   /** Its comments on lines, such as `a.ts:3: unused variable`. */
   readonly annotations: readonly string[];
+  /** Whether it is a job of GitHub Actions in which nothing ran. */
+  readonly hasNoSteps?: boolean;
 }
 
 /** How Octokit names its repository. */
@@ -95,4 +102,8 @@ export interface OpenPull {
   readonly decision: Decision;
   /** How many people and teams were asked for a review that they have not given yet. */
   readonly askedReviewers: number;
+  /** The teams among them, without the name of the organization. */
+  readonly askedTeams?: readonly string[];
+  /** Whether it changes no file. */
+  readonly isEmpty?: boolean;
 }

@@ -97,3 +97,14 @@ export function repliesTo(
 /** Hidden on GitHub. Comments with a marker are the mesh's own, whichever login wrote them. */
 const markerOf = (event: string): string => `<!-- issue-mesh: event ${event} -->`;
 export const isOwnComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
+
+/** The same reply for the conversation of the pull request, if GitHub refuses it in its thread. */
+export function outsideThread({ comment, marker, body }: Reply): Reply {
+  const own = marker.replace(/ -->$/, ` thread ${comment} -->`);
+  const about = `About [this comment](#discussion_r${comment}):`;
+  return { comment: null, marker: own, body: `${about}\n\n${body.replace(marker, own)}` };
+}
+
+/** The thread that such a reply belongs to. Null for other comments. */
+export const threadAnsweredIn = (body: string): number | null =>
+  Number(/<!-- issue-mesh: event \S+ thread (\d+) -->/.exec(body)?.[1]) || null;

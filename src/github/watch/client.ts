@@ -41,7 +41,7 @@ export class WatchClient {
     this.#quota = quotasOf(settings.login).rest;
     // Failed requests are not repeated, because the next poll comes soon.
     this.#octokit = createOctokit(settings, { pausesMs: [], signal, now });
-    this.pulls = new PullClient(this.#octokit, now);
+    this.pulls = new PullClient(this.#octokit, now, quotasOf(settings.login).graphql);
     this.blocked = new BlockedClient(this.#octokit, now);
     this.#octokit.hook.before('request', () => this.requireQuota());
     keepAnswers(this.#octokit);

@@ -2,12 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import {
-  type FollowedRepository,
-  Follower,
-  type FollowUpDraft,
-  type FollowUpTask,
-} from '../../../src/github/follow-up/follower.ts';
+import { Follower } from '../../../src/github/follow-up/follower.ts';
+import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/github/follow-up/pull-mesh.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullFacts } from '../../../src/protocol/watch.ts';

@@ -3,13 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import {
-  Follower,
-  type FollowUpDraft,
-  type FollowUpTask,
-  type OwnPull,
-  type PullMesh,
-} from '../../../src/github/follow-up/follower.ts';
+import { Follower } from '../../../src/github/follow-up/follower.ts';
+import type { FollowUpDraft, FollowUpTask, OwnPull, PullMesh } from '../../../src/github/follow-up/pull-mesh.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullFacts } from '../../../src/protocol/watch.ts';

@@ -70,7 +70,8 @@ export interface CheckState {
   readonly conclusion: 'success' | 'failure' | null;
   /** Default: as the conclusion says. */
   readonly status?: 'waiting';
-  readonly step?: string;
+  /** Null: the job never started. */
+  readonly step?: string | null;
   /** Null: the check belongs to another service. */
   readonly log: string | null;
   /** What the service says: a title and a summary. */

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { buildSchema, graphql } from 'graphql';
 import { git } from '../repository.ts';
 import type { FakeEdit } from './given.ts';
-import { type IssueState, nodeIdOf, type RepositoryState } from './model.ts';
+import { type IssueState, nodeIdOf, type PullState, type RepositoryState } from './model.ts';
+import { isMergeable } from './shapes.ts';
 
 const schema = buildSchema(readFileSync(new URL('../openapi/github-cut.graphql', import.meta.url), 'utf8'));
 
@@ -94,6 +95,7 @@ function pullIn(repository: RepositoryState, number: number): unknown {
       ? { __typename: 'RemovedFromMergeQueueEvent', reason: removal.reason, beforeCommit: { oid: removal.commit } }
       : { __typename: 'PullRequestCommit' };
   return {
+    ...overviewOf(repository, pull),
     baseRef: { refUpdateRule: { requiresConversationResolution: repository.resolvedBy === 'protection' } },
     reviewThreads: threadsIn(repository, number),
     reviewDecision: owners.length > 0 ? 'REVIEW_REQUIRED' : null,
@@ -102,8 +104,38 @@ function pullIn(repository: RepositoryState, number: number): unknown {
   };
 }
 
+function overviewOf(repository: RepositoryState, pull: PullState) {
+  const { discussion, issueEvents } = repository;
+  const { number, commit } = pull;
+  const said = [
+    ...[...discussion.comments, ...discussion.reviews].filter((one) => one.pull === number),
+    ...(repository.conversationOf(number)?.comments ?? []),
+  ];
+  const events = issueEvents.filter(({ issue }) => issue === number);
+  const results = (discussion.checks.get(commit) ?? []).map(({ conclusion }) => conclusion);
+  const state = results.includes('failure') ? 'FAILURE' : results.includes(null) ? 'PENDING' : 'SUCCESS';
+  return {
+    state: pull.state.toUpperCase(),
+    updatedAt: [pull, ...said, ...events]
+      .map(({ at }) => at)
+      .sort()
+      .at(-1),
+    totalCommentsCount: said.length,
+    headRefOid: commit,
+    mergeable: () => (isMergeable(repository, pull) ? 'MERGEABLE' : 'CONFLICTING'),
+    mergeStateStatus: () => (repository.isBehind(pull) ? 'BEHIND' : 'BLOCKED'),
+    isInMergeQueue: events.findLast(({ event }) => event.endsWith('_merge_queue'))?.event === 'added_to_merge_queue',
+    commits: { nodes: [{ commit: { statusCheckRollup: results.length === 0 ? null : { state } } }] },
+  };
+}
+
+/** The fields of a team need the scope `read:org`, which the documented tokens lack. */
+const needsReadOrg = (): never => {
+  throw new Refusal('Your token has not been granted the required scopes to execute this query.');
+};
+
 const reviewer = (owner: string): unknown =>
-  owner.includes('/') ? { __typename: 'Team', combinedSlug: owner } : { __typename: 'User', login: owner };
+  owner.includes('/') ? { __typename: 'Team', combinedSlug: needsReadOrg } : { __typename: 'User', login: owner };
 
 function threadsIn({ discussion }: RepositoryState, pull: number): unknown {
   const first = discussion.comments.filter((one) => one.pull === pull && one.replyTo === null);

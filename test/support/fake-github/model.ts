@@ -30,7 +30,9 @@ export interface IssueState {
 
 export interface PullState {
   readonly number: number;
-  readonly title: string;
+  title: string;
+  /** Whether its base has got the same change. */
+  isEmpty?: boolean;
   readonly body: string | null;
   readonly author: string;
   /** Branches. */

@@ -52,6 +52,7 @@ export const Writes: ReadonlySet<string> = new Set([
     'git/delete-ref',
   ],
   'issues/create-label',
+  'pulls/update',
   'pulls/update-branch',
   'actions/re-run-workflow-failed-jobs',
 ]);
@@ -83,6 +84,10 @@ export const operations: Readonly<Record<string, Operation>> = {
   'pulls/list': listPulls,
   'pulls/create': createPull,
   'pulls/get': getPull,
+  'pulls/update': (call) => {
+    call.repository.pull(Number(call.params.pull_number)).title = String(call.body.title);
+    return getPull(call);
+  },
   'pulls/update-branch': ({ repository, params }) => {
     repository.updatePull(Number(params.pull_number));
     return { status: 202, body: { message: 'Updating pull request branch.', url: 'https://github.test' } };

@@ -65,6 +65,11 @@ export class People {
     this.#find(slug).pull(number).allowsMaintainers = false;
   }
 
+  /** The base has got the change of the pull request in another way. */
+  emptyPull(number: number, slug?: string): void {
+    this.#find(slug).pull(number).isEmpty = true;
+  }
+
   reopenPull(number: number, slug?: string): void {
     this.#find(slug).pull(number).state = 'open';
   }

@@ -77,7 +77,8 @@ export const reviewing: Readonly<Record<string, Operation>> = {
         fill(call.shapes.description, 'job', {
           ...runFields(run, 'f'.repeat(40)),
           ...{ run_id: run.run ?? 1, run_attempt: run.attempt ?? 2 },
-          steps: [{ name: run.step, status: 'completed', conclusion: run.conclusion, number: 1 }],
+          steps:
+            run.step === null ? [] : [{ name: run.step, status: 'completed', conclusion: run.conclusion, number: 1 }],
         }),
       ),
     ),

@@ -164,7 +164,10 @@ export class Shapes {
         mergeable_state: repository.isBehind(pull) ? 'behind' : repository.isClean(pull) ? 'clean' : 'blocked',
         maintainer_can_modify: pull.allowsMaintainers === true,
         requested_reviewers: repository.askedOwners(pull).filter(isPerson).map(accountOf),
-        requested_teams: repository.askedOwners(pull).flatMap((name) => (isPerson(name) ? [] : { slug: name })),
+        requested_teams: repository
+          .askedOwners(pull)
+          .flatMap((name) => (isPerson(name) ? [] : { slug: name.split('/')[1] })),
+        changed_files: pull.isEmpty ? 0 : 1,
       }),
     });
   }
@@ -258,7 +261,7 @@ function associationOf(repository: RepositoryState, login: string): string {
 }
 
 /** Whether git can merge the branch into its base. */
-function isMergeable(repository: RepositoryState, { base, commit }: PullState): boolean {
+export function isMergeable(repository: RepositoryState, { base, commit }: PullState): boolean {
   try {
     git(repository.gitDir, 'merge-tree', '--write-tree', `refs/heads/${base}`, commit);
     return true;
