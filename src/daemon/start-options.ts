@@ -78,6 +78,8 @@ export function startOptions(flags: StartFlags, config: Config, keptName: string
       dailyUsd: flags.dailyBudgetUsd ?? config.dailyBudgetUsd ?? null,
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
+    model: config.model ?? null,
+    planReservePercent: config.planReservePercent ?? 0,
     modelPrices: config.modelPrices ?? {},
     checkpointEveryMs: flags.checkpointEvery ?? durationMs(config.checkpointEvery ?? '') ?? defaultCheckpointMs,
     verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? defaultVerify.maxFixes },

@@ -91,6 +91,8 @@ export async function startService(
         forgeFor: createForgeFor(env, home.scratch),
         files,
         specialists: options.catalogue,
+        model: options.model,
+        planReservePercent: options.planReservePercent,
         checkpointEveryMs: options.checkpointEveryMs,
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.keptFreeBytes),
         sandboxes: options.sandboxes,

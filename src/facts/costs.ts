@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
-import { addUsd } from '../protocol/values/money.ts';
+import { addUsd, leftUsd } from '../protocol/values/money.ts';
 import { costUsd, type TaskJson } from './task-json.ts';
 import { isUnbegun } from './task-text.ts';
 
@@ -33,27 +33,29 @@ export const costsQuerySchema = z.object({ from: z.iso.date().optional(), to: z.
 
 export const dayText = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
 
-/** An agent that has just started has reported no cost yet. */
-const runRow = (
-  { repository }: TaskJson,
-  { worker: peer, agent, costUsd: usd, endedAt }: TaskJson['attempts'][number],
-  day: string,
-): CostRow => ({
-  day,
-  repository,
-  peer,
-  agent,
-  costUsd: usd,
-  runs: 1,
-  unpriced: usd === null && endedAt !== null ? 1 : 0,
-});
+/** A review counts for the PC and agent that made it. An agent that has just started has reported no cost yet. */
+function runRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
+  const { worker, agent, costUsd: total, endedAt, review } = attempt;
+  const row = (peer: CostRow['peer'], by: string | null, usd: number | null): CostRow => ({
+    day,
+    repository,
+    peer,
+    agent: by,
+    costUsd: usd,
+    runs: 1,
+    unpriced: usd === null && endedAt !== null ? 1 : 0,
+  });
+  if (review === undefined) return [row(worker, agent, total)];
+  const ownUsd = leftUsd(total ?? 0, review.costUsd) || null;
+  return [row(worker, agent, ownUsd), row(review.peer ?? worker, review.agent, review.costUsd)];
+}
 
 /** Of the attempts that have ended. These figures do not change any more. */
 export const endedCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
   summed(
     [...tasks].flatMap((task) =>
       task.attempts.flatMap((one) =>
-        one.endedAt === null || isUnbegun(one) ? [] : [runRow(task, one, one.endedAt.slice(0, 10))],
+        one.endedAt === null || isUnbegun(one) ? [] : runRows(task, one, one.endedAt.slice(0, 10)),
       ),
     ),
   );
@@ -61,7 +63,7 @@ export const endedCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
 /** Of the attempts under way, as far as their agents have reported it. */
 export const runningCosts = (tasks: Iterable<TaskJson>, nowMs: number): readonly CostRow[] =>
   [...tasks].flatMap((task) =>
-    task.attempts.flatMap((one) => (one.endedAt === null ? [runRow(task, one, dayText(nowMs))] : [])),
+    task.attempts.flatMap((one) => (one.endedAt === null ? runRows(task, one, dayText(nowMs)) : [])),
   );
 
 export const knownCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>

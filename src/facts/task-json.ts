@@ -36,6 +36,10 @@ const attemptJsonSchema = z.object({
   costUsd,
   /** What ran it, such as `codex`. Null while it runs, or if it is not known. */
   agent: z.string().nullable().default(null),
+  /** The last model that the agent worked with. Absent if the agent does not say. */
+  model: z.string().optional(),
+  /** The part of `costUsd` that a reviewing agent has caused. `peer` is absent if it ran on the worker's PC. */
+  review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** `finished`: the agent was done, and this work was ready to publish. */
   checkpoints: z.array(
     z.object({ commit: commitIdSchema, at: time, number: z.int().nullable(), finished: z.boolean() }),

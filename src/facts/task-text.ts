@@ -235,3 +235,7 @@ export const triggerText = ({ trigger }: Pick<TaskJson, 'trigger'>): string | nu
   trigger && `${trigger.event} by ${trigger.by}`;
 
 export const costText = (costUsd: number | null): string => (costUsd === null ? '-' : usdText(costUsd));
+
+/** The models that have worked on it, in their order: `claude-haiku-5-5, then claude-sonnet-5-6`. Null if none is known. */
+export const modelsText = ({ attempts }: Pick<TaskJson, 'attempts'>): string | null =>
+  [...new Set(attempts.flatMap(({ model }) => model ?? []))].join(', then ') || null;

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Task } from '../protocol/record.ts';
 import { fromBytes, toBytes } from '../protocol/values/cbor.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
+import { addUsd } from '../protocol/values/money.ts';
 import {
   type ReviewNews,
   type ReviewRequest,
@@ -35,6 +36,10 @@ export interface ReviewsParts {
   readonly peers: () => readonly PeerView[];
   readonly taskOf: (id: TaskId) => Task | null;
   readonly give: GiveReview;
+  /** What is left of this PC's budget for today. Null: there is none. */
+  readonly leftTodayUsd: () => number | null;
+  /** Counts a part of a review's cost for this PC. */
+  readonly spend: (usd: number) => Promise<unknown>;
   /** How often the PC that reviews says how far it is. */
   readonly newsEveryMs?: number;
 }
@@ -73,7 +78,7 @@ export class Reviews {
       try {
         for await (const news of this.#newsFrom(advert.peer, request)) {
           signal.throwIfAborted();
-          latest = { ...news, costUsd: sum(spentUsd, news.costUsd) };
+          latest = { ...news, by: advert.peer, costUsd: sum(spentUsd, news.costUsd) };
           if (news.end !== undefined) return latest;
           onNews(latest);
         }
@@ -100,7 +105,10 @@ export class Reviews {
       if (parts.reduce((sum, { length }) => sum + length, 0) > maxRequest) throw new Error('too large');
     }
     const request = reviewRequestSchema.parse(fromBytes(Buffer.concat(parts)));
-    if (!this.#parts.peers().some((one) => one.self && isFree(one)) || this.#taken.size > 0)
+    if (
+      !this.#parts.peers().some((one) => one.self && isFree(one) && hasAgent(one, request.agent)) ||
+      this.#taken.size > 0
+    )
       throw new Error('not free');
     this.#taken.set(`${from} ${name}`, request);
     // The other PC may be gone.
@@ -117,10 +125,21 @@ export class Reviews {
   async *#answer(task: Task, request: ReviewRequest, from: PeerId): AsyncGenerator<Uint8Array> {
     const gone = new AbortController();
     let latest: ReviewNews = { progress: '', costUsd: null };
+    let counted: Promise<unknown> = Promise.resolve();
     const onNews = (news: ReviewNews): void => {
+      const usd = addUsd(news.costUsd ?? 0, -(latest.costUsd ?? 0));
+      // It fails only while this peer stops.
+      if (usd > 0) counted = this.#parts.spend(usd).catch(() => {});
       latest = news;
     };
-    const review = this.#parts.give(task, request, from, onNews, gone.signal);
+    const leftTodayUsd = this.#parts.leftTodayUsd();
+    const review = this.#parts.give(
+      task,
+      { ...request, ...(leftTodayUsd !== null && { leftTodayUsd }) },
+      from,
+      onNews,
+      gone.signal,
+    );
     if (review === null) throw new Error('not free');
     try {
       for (;;) {
@@ -128,6 +147,7 @@ export class Reviews {
           review,
           delay(this.#parts.newsEveryMs ?? usualNewsMs, null, { signal: gone.signal }),
         ]);
+        await counted;
         yield toBytes(end ?? latest);
         if (end !== null) return;
       }

@@ -3,6 +3,7 @@ import { openMember } from '../protocol/mesh/member.ts';
 import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
+import { leftUsd } from '../protocol/values/money.ts';
 import type { Allowance } from './allowances.ts';
 import { Copies } from './checkpoints/copies.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
@@ -75,6 +76,11 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       network,
       peers: () => core.view(readClocks()).peers(),
       taskOf: (id) => core.view(readClocks()).task(id)?.task ?? null,
+      leftTodayUsd: () => {
+        const { here, budgets } = core.view(readClocks()).spend();
+        return budgets.dailyUsd === null ? null : leftUsd(budgets.dailyUsd, here.usd);
+      },
+      spend: (usd) => driver.command({ type: 'spend', usd }),
       give: (...work) => agents.review?.(...work) ?? null,
     });
     const agents = startAgents(copies, fate, reviews.ask);

@@ -2,6 +2,7 @@ import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
 import type { Repository, Task } from './record.ts';
 import type { Publication, TaskResult } from './state.ts';
+import type { AttemptDetails } from './values/attempt-details.ts';
 import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
 import type { Note } from './values/notes.ts';
 
@@ -31,6 +32,12 @@ export interface Job {
   readonly spendableUsd: number | null;
   /** The known cost of all earlier attempts. */
   readonly earlierCostUsd: number;
+  /** What is left of this peer's budget for today, also if the agent is not billed: its reviewer may be. Absent: no limit. */
+  readonly leftTodayUsd?: number;
+  /** How many earlier attempts have failed. Absent = none. */
+  readonly failures?: number;
+  /** The models of the earlier attempts. Absent = none is known. */
+  readonly earlierModels?: readonly string[];
   /** Another PC may be able to run the repository's tests. If this one cannot, it refuses before its agent starts. */
   readonly mustTest: boolean;
   /** What people have said since the task began. Earlier agents may have heard it too. Absent = nothing. */
@@ -48,6 +55,10 @@ export type PublishStep = (typeof PublishSteps)[number];
 /** Costs are totals of the run so far, in USD. Null if the agent does not report them. */
 export type AgentReport =
   | { readonly type: 'progress'; readonly text: string; readonly costUsd: number | null }
+  /** Replaces the earlier details. The cost of a review comes here before it is part of any total. */
+  | { readonly type: 'details'; readonly details: AttemptDetails }
+  /** The rest of the agent's plan is kept for its owner. The agent takes no new work until then, but goes on with this. */
+  | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
   /**
    * The keys of all notes that the agent has, or will get before it ends. A note that comes when the work is finished is
    * not among them.

@@ -9,6 +9,7 @@ import { draftSchema, signedRecordSchema } from './record.ts';
 import { outcomeSchema, publicationSchema, taskStateSchema } from './state.ts';
 import { progressSchema, remarksShape, stampSchema, summarySchema } from './summary.ts';
 import { tombstoneSchema } from './tombstone.ts';
+import { attemptDetailsShape } from './values/attempt-details.ts';
 import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { noteKeysSchema, noteSchema } from './values/notes.ts';
@@ -128,6 +129,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     checkpoint: checkpointSchema.nullable(),
     /** The cost of the earlier attempts. This attempt may use the rest of the task's budget. */
     spentUsd: sumSchema,
+    /** How many earlier attempts have failed. Absent = none. */
+    failures: counter.optional(),
     notes,
   }),
 
@@ -160,6 +163,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     costUsd: costSchema.nullable(),
     /** What ran the attempt. */
     agent: nameSchema.optional(),
+    ...attemptDetailsShape,
     checkpoint: checkpointSchema.nullable(),
     heard,
   }),

@@ -106,6 +106,8 @@ const sources = z.discriminatedUnion('type', [
      * does not know forks must not find another branch there.
      */
     fork: forkSchema.optional(),
+    /** The title and text of the task that opened it. Absent: somebody else did, or an older version asks. */
+    origin: z.string().max(Limits.origin).optional(),
   }),
 ]);
 export type Source = z.infer<typeof sources>;
@@ -139,6 +141,11 @@ const draftShape = {
     /** Specialties requested by a person are a condition. Inferred ones only affect the score. */
     explicit: z.boolean(),
     reason: z.string().max(Limits.line),
+    /**
+     * The file of the submitter's own specialist, for PCs that lack it. Older versions ignore it here, but would refuse
+     * so large a field at the top.
+     */
+    specialist: z.object({ name: specialtySchema, file: z.string().max(Limits.specialist) }).optional(),
   }),
   /** What agents asked in earlier rounds, and what a person answered. Absent = nothing. */
   answers: z

@@ -3,6 +3,7 @@ import { causeSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
+import { type AttemptDetails, attemptDetailsShape, detailsOf } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
 import {
   commitIdSchema,
@@ -81,6 +82,7 @@ export const attemptSchema = extensible({
   costUsd: costSchema.nullable(),
   /** What ran it: `codex`. Absent: the worker did not say, or was lost. */
   agent: nameSchema.optional(),
+  ...attemptDetailsShape,
   checkpoints: z
     .array(
       extensible({
@@ -257,6 +259,7 @@ export function endAttempt(
   at: WallMs,
   costUsd: number | null = null,
   agent?: string,
+  details: AttemptDetails = {},
 ): TaskState {
   const { attempt } = expectActive(state);
   const failures = state.failures + (outcome.type === 'failed' ? 1 : 0);
@@ -267,7 +270,9 @@ export function endAttempt(
     lapses,
     spentUsd: addUsd(state.spentUsd, costUsd ?? 0),
     attempts: state.attempts.map((one) =>
-      one.number === attempt ? { ...one, endedAt: at, outcome, costUsd, ...(agent !== undefined && { agent }) } : one,
+      one.number === attempt
+        ? { ...one, endedAt: at, outcome, costUsd, ...(agent !== undefined && { agent }), ...detailsOf(details) }
+        : one,
     ),
   };
   if (outcome.type === 'done') {

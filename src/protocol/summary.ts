@@ -4,6 +4,7 @@ import { answerSchema } from './bids.ts';
 import { declineGroupsSchema } from './causes.ts';
 import { compareGenerations, type Generation, originId } from './generation.ts';
 import { isTerminal, type TaskState, taskStateSchema } from './state.ts';
+import { attemptDetailsShape } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
 import { generationIdSchema, type PeerId, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
@@ -47,6 +48,7 @@ export const progressSchema = z.object({
   text: z.string().max(Limits.line),
   costUsd: costSchema.nullable(),
   at: wallMsSchema,
+  ...attemptDetailsShape,
 });
 export type Progress = z.infer<typeof progressSchema>;
 

@@ -36,11 +36,11 @@ describe('peer agents', () => {
     expect(await world.run(['agents'])).toBe(0);
     expect(world.stdout.join('\n').split('\n')).toEqual([
       expect.stringMatching(/NAME +MODEL +TOOLS +FROM +DESCRIPTION/),
-      expect.stringMatching(/^backend +claude-sonnet-5-5 +Read,\S+ +built in +\S/),
-      expect.stringMatching(/^devops +claude-sonnet-5-5 /),
+      expect.stringMatching(/^backend +default +all +built in +\S/),
+      expect.stringMatching(/^devops +default /),
       expect.stringMatching(/^frontend +claude-haiku-5-5 /),
-      expect.stringMatching(/^general +claude-sonnet-5-5 /),
-      expect.stringMatching(/^testing +claude-sonnet-5-5 /),
+      expect.stringMatching(/^general +default /),
+      expect.stringMatching(/^testing +default /),
     ]);
     expect(world.stderr).toEqual([]);
     expect(existsSync(world.home)).toBe(false);

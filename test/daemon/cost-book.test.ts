@@ -8,7 +8,7 @@ import { openCostBook } from '../../src/daemon/cost-book.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
-import { type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
+import { type PeerId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -105,4 +105,17 @@ it('the book of a busy year opens whole', async () => {
   await writeFile(join(folder, 'costs'), packed.toString('base64'));
   await using book = await bookOf(new FakeService(), 0);
   expect(book.rows()).toHaveLength(rows.length);
+});
+
+it('books a review on the PC and agent that made it', async () => {
+  const [service, at, peer] = [new FakeService(), wallMs(start), 'reader' as PeerId];
+  const [failed, review] = [
+    { type: 'failed', reason: 'no', final: true } as const,
+    { agent: 'anthropic', peer, costUsd: 0.25 },
+  ];
+  service.change(
+    makeView('t', { state: endAttempt(assign(initialState, beta, at), failed, at, 1, 'codex', { review }) }, {}, at),
+  );
+  await using book = await bookOf(service, 0);
+  expect(book.rows()).toMatchObject([{ peer: beta, agent: 'codex', costUsd: 0.75 }, review]);
 });

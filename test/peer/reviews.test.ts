@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
 import { type GiveReview, Reviews } from '../../src/peer/reviews.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
@@ -16,6 +16,13 @@ const request: ReviewRequest = {
 };
 const neverAborted = new AbortController().signal;
 const done: ReviewNews = { progress: '', costUsd: 0.5, end: { said: 'NO REMARKS', trouble: null } };
+
+let leftTodayUsd: number | null = null;
+let spent: number[] = [];
+beforeEach(() => {
+  leftTodayUsd = null;
+  spent = [];
+});
 
 interface Pc {
   readonly name: string;
@@ -50,7 +57,15 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewNews) => void = () =
   };
   const of = (self: string, give: GiveReview): Reviews => {
     const peers = () => views.map((one) => ({ ...one, self: one.advert.peer === self }));
-    return new Reviews({ network, peers, taskOf: (id) => (id === task.id ? task : null), give, newsEveryMs: 5 });
+    return new Reviews({
+      network,
+      peers,
+      taskOf: (id) => (id === task.id ? task : null),
+      give,
+      leftTodayUsd: () => leftTodayUsd,
+      spend: async (usd) => spent.push(usd),
+      newsEveryMs: 5,
+    });
   };
   const others = new Map(pcs.map(({ name, give }) => [name, give && of(name, give)]));
   return of('alpha', () => null).ask(request, onNews, signal);
@@ -64,7 +79,7 @@ test('a free PC with the agent reviews the work', async () => {
   };
   const busy = { name: 'busy', running: 1, give };
   const other = { name: 'other', executor: 'anthropic', give };
-  expect(await ask([busy, other, { name: 'beta', give }])).toEqual(done);
+  expect(await ask([busy, other, { name: 'beta', give }])).toEqual({ ...done, by: 'beta' });
   expect(given).toEqual([task.id, request, 'alpha']);
 });
 
@@ -83,7 +98,7 @@ test('the next PC reviews it if one refuses, or goes in the middle, and the cost
   const answer = await ask(pcs, ({ progress }) => {
     if (progress === 'reading') heard.resolve();
   });
-  expect(answer).toEqual({ ...done, costUsd: 0.75 });
+  expect(answer).toEqual({ ...done, by: 'beta', costUsd: 0.75 });
 });
 
 test('there is no review if no free PC has the agent', async () => {
@@ -105,4 +120,15 @@ test('the other PC stops as soon as nobody waits for its review', async () => {
   };
   await expect(ask([{ name: 'beta', give }], () => {}, stop.signal)).rejects.toThrow('the attempt was stopped');
   await stopped.promise;
+});
+
+test('the PC that reviews counts the cost, and keeps to its own daily budget', async () => {
+  leftTodayUsd = 0.4;
+  const give: GiveReview = async (_task, asked, _from, onNews) => {
+    expect(asked.leftTodayUsd).toBe(0.4);
+    for (const costUsd of [0.2, 0.2, 0.5]) onNews({ progress: '', costUsd });
+    return done;
+  };
+  expect(await ask([{ name: 'beta', give }])).toEqual({ ...done, by: 'beta' });
+  expect(spent).toEqual([0.2, 0.3]);
 });

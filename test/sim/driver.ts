@@ -133,7 +133,7 @@ export class Driver {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
       this.#copies.keep(node, taskOfRun(run), report.checkpoint.blob);
-    } else if (report.type !== 'progress' && report.type !== 'heard') {
+    } else if (!['progress', 'details', 'reserve', 'heard'].includes(report.type)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
     }

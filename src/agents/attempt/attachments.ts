@@ -1,8 +1,11 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { clip } from '../../base/lines.ts';
+import { visibleText } from '../../github/issue-text.ts';
 import { filesIn, replaceFiles } from '../../github/text/attached-files.ts';
 import { picturesIn, replacePictures } from '../../github/text/pictures.ts';
 import type { Task } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import type { Forge } from '../forge/forge.ts';
 
 /** Of each kind. */
@@ -50,3 +53,16 @@ const nameIn = (address: string): string =>
     .slice(address.lastIndexOf('/') + 1)
     .replaceAll(/%[\da-f]{2}|[^\w.-]/gi, '_')
     .slice(-80);
+
+/**
+ * Adds the description of its pull request to what a follow-up knows. That of a fork is left out: its author has no write
+ * access, and can edit it after somebody has read it.
+ */
+export async function withDescription(task: Task, forge: Pick<Forge, 'pullDescription'>): Promise<Task> {
+  const { source } = task.body;
+  if (source.type !== 'pull' || source.fork !== undefined) return task;
+  const description = clip(visibleText((await forge.pullDescription?.(source.number)) ?? '').trim(), Limits.origin);
+  if (description === '') return task;
+  const origin = [source.origin ?? [], `The description of the pull request:\n\n${description}`].flat().join('\n\n');
+  return { ...task, body: { ...task.body, source: { ...source, origin } } };
+}

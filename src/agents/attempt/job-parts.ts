@@ -47,6 +47,8 @@ export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
     ...{ next: [], reviewer: null, askForReview: async () => null, mesh: '', fateOf: () => 'unknown' },
     ...{ verify: defaultVerify, setup: defaultSetup, sandboxes: noSandboxes, backoffMs: defaultBackoffMs },
     freeBytes: freeBytesOf,
+    model: null,
+    planReservePercent: 0,
     identityFor: (repository) => identityFor(repository, signOff),
     ...options,
   };

@@ -33,11 +33,14 @@ import { publishedWork } from '../publish/published-work.ts';
 import { type Published, Publisher } from '../publish/publisher.ts';
 import type { WorkDescription } from '../publish/pull-request.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
+import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { requireTests } from '../testing/choose.ts';
 import { type SetUp, setUp } from '../testing/setup.ts';
-import { withAttachments } from './attachments.ts';
+import { spentReason } from './agent-runs.ts';
+import { withAttachments, withDescription } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
+import { UsageReporter } from './attempt-usage.ts';
 import type { JobParts, Means, StepParts } from './job-parts.ts';
 import { Notes } from './notes.ts';
 import { type Opened, openWorkspace } from './opening.ts';
@@ -59,7 +62,7 @@ export class JobRun {
   /** All processes of this attempt have a mark that starts with this. */
   readonly #mark: string;
   #log: AttemptLog | null = null;
-  #costUsd: number | null = null;
+  readonly #usage: UsageReporter;
   #stopped: StopReason | null = null;
   #setUp: SetUp | null = null;
   #work: WorkLoop | null = null;
@@ -73,6 +76,7 @@ export class JobRun {
     this.#parts = parts;
     this.#mark = `${parts.markPrefix}${randomUUID()}.`;
     this.#report = report;
+    this.#usage = new UsageReporter(parts.planReservePercent, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
     this.#progress = new ProgressTeller((text) => report({ type: 'progress', text, costUsd: this.#costUsd }));
   }
@@ -99,6 +103,10 @@ export class JobRun {
   /** Another attempt will continue the work, so the progress so far has to be saved. */
   get #isHandedOver(): boolean {
     return this.#stopped === 'draining' || this.#stopped === 'quota';
+  }
+
+  get #costUsd(): number | null {
+    return this.#usage.costUsd;
   }
 
   get #event(): string {
@@ -187,13 +195,16 @@ export class JobRun {
 
   async #runAgent(workspace: Workspace, means: Means): Promise<Ending> {
     const { executor, publisher, forge, sandbox, template } = means;
-    const { spendableUsd } = this.#job;
-    const isSpent = spendableUsd !== null && (this.#costUsd ?? 0) >= spendableUsd;
-    if (isSpent) return failed('nothing is left of what the task may cost', null, true);
+    const spent = spentReason(this.#job, executor);
+    if (spent !== null) return failed(spent, null, true);
     if (this.#job.mustTest) await requireTests(this.#job.task, this.#parts.verify, workspace);
     const checkpointer = this.#checkpointerFor(workspace, executor);
     const specialist = await this.#specialistFor(workspace);
-    const task = await withAttachments(this.#job.task, forge, join(workspace.folder, 'attachments'));
+    const task = await withAttachments(
+      await withDescription(this.#job.task, forge),
+      forge,
+      join(workspace.folder, 'attachments'),
+    );
     const parts: JobParts & StepParts = {
       ...{ ...this.#parts, workspace, sandbox, markPrefix: this.#mark, signal: this.#signal },
       onEvent: (event) => this.#onEvent(event),
@@ -216,6 +227,8 @@ export class JobRun {
         await checkpointer.make();
         throw error;
       });
+    if (this.#parts.planReservePercent > 0 && executor.isPrepaid === true && !this.#usage.knowsPlan)
+      this.#note(`${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`);
     // Both the next attempt and a retry by a person continue from this checkpoint, and a follow-up from its session.
     const isAnswer = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
     const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isAnswer;
@@ -243,7 +256,10 @@ export class JobRun {
   }
 
   async #specialistFor({ clone }: Workspace): Promise<Specialist> {
-    const { specialist, notes } = await chooseSpecialist(this.#job.task, this.#parts.specialists, clone);
+    const { specialist, notes } = await chooseSpecialist(this.#job.task, this.#parts.specialists, clone, {
+      model: this.#parts.model,
+      hasFailed: hasFailedBefore(this.#job),
+    });
     for (const note of notes) this.#note(note);
     return specialist;
   }
@@ -326,8 +342,8 @@ export class JobRun {
         return this.#log?.write(printable(event.line));
       case 'denied':
         return this.#say(`not allowed: ${event.tool}, ${event.detail}`);
-      case 'usage':
-        this.#costUsd = event.costUsd;
+      default:
+        this.#usage.take(event);
         // The core counts the day's costs from these reports.
         this.#progress.again();
     }
@@ -340,6 +356,7 @@ export class JobRun {
       grants: this.#grants,
       report: this.#report,
       costUsd: () => this.#costUsd,
+      models: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#usage.models])],
       backoffMs: this.#parts.backoffMs,
       signal: this.#signal,
     });

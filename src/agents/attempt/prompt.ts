@@ -1,6 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import { replyFormat, replyTo } from '../../github/text/replies.ts';
-import type { Source, Task } from '../../protocol/record.ts';
+import type { Draft, Source, Task } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { commentIn, type Note } from '../../protocol/values/notes.ts';
 import type { PullTemplate } from './pull-template.ts';
 import { answersText, askingText } from './questions.ts';
@@ -135,12 +136,22 @@ const whatToDo: Readonly<Record<PullSource['why'], string>> = {
     'It conflicts with its base, which has been merged into your files. Resolve every conflict so that both changes keep their purpose, then run `git add` for these files.',
 };
 
-function pullText({ prompt }: Task['body'], { number, url, why }: PullSource, id: string): string {
+function pullText({ prompt }: Task['body'], { number, url, why, origin }: PullSource, id: string): string {
   return [
     `## The pull request (#${number}, ${url})`,
     `Its branch is checked out, with all work so far. ${whatToDo[why]}`,
     untrusted('It describes what is wrong.', prompt, id),
+    ...(origin === undefined
+      ? []
+      : ['', '## What the pull request is for', untrusted('It describes the work so far.', origin, id)]),
   ].join('\n');
+}
+
+/** What a follow-up repeats of the task that opened its pull request. */
+export function originOf({ source, title, prompt }: Draft): string {
+  const text = `${source.type === 'issue' ? `Issue #${source.number}` : 'The first task'}: ${title}\n\n${prompt}`;
+  // A character that is cut in two becomes three bytes.
+  return new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.origin - 3));
 }
 
 /** Marks a text by strangers as data. The text cannot contain the fence around it. */

@@ -51,6 +51,10 @@ export interface AgentRunnerOptions {
   readonly forgeFor: ForgeFor;
   readonly files: CheckpointFiles;
   readonly specialists: Catalogue;
+  /** The model for tasks that name none. Null: the specialist or the agent chooses. */
+  readonly model?: string | null;
+  /** How much of a plan is kept for its owner. */
+  readonly planReservePercent?: number;
   readonly checkpointEveryMs: number;
   /** A secret that only this mesh knows. It distinguishes the mesh's commits from those of others: see `eventOf`. */
   readonly mesh?: string;

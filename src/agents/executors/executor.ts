@@ -1,6 +1,7 @@
 import type { Identity } from '../../git/commit/commit.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
+import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { leftUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/limited.ts';
@@ -18,8 +19,9 @@ export interface RunLimits extends TimeLimits {
   readonly spentUsd?: number;
 }
 
-/** The default cost limit of an attempt, in USD. */
-const defaultCostUsd = 5;
+/** The default cost limits of an attempt, and of all attempts of a task together, in USD. */
+export const defaultCostUsd = 5;
+export const defaultTaskUsd = 15;
 
 /** The cost limit of a run whose key is billed by use, in USD. */
 export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd' | 'spentUsd'>): number =>
@@ -78,12 +80,18 @@ export type ExecutorEvent =
   | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
   /** A tool that the agent was not allowed to use. */
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
+  /** The model that the agent works with. */
+  | { readonly type: 'model'; readonly name: string }
+  /** How much of one limit of a plan is used, by the word of the agent's program. */
+  | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
   /** Totals of this run so far, not increments. */
   | {
       readonly type: 'usage';
       readonly inputTokens: number;
       readonly outputTokens: number;
       readonly costUsd: number | null;
+      /** Set if the run is a review: who does it, and its part of the cost. */
+      readonly review?: AttemptDetails['review'];
     };
 
 export type ExecutorOutcome =

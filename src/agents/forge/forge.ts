@@ -65,6 +65,8 @@ export interface Forge {
   file(address: string): Promise<Uint8Array | null>;
   /** The template for pull requests that applies to the repository, wherever it is. Null if there is none. */
   pullTemplate(): Promise<string | null>;
+  /** The title and text of a pull request. */
+  pullDescription?(pull: number): Promise<string>;
   /** Null if the branch does not exist. */
   tip(branch: string): Promise<BranchTip | null>;
   /** Compare-and-swap. `moved`: the branch is neither at the expected commit nor at the pushed one. */

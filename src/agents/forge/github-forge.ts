@@ -108,6 +108,15 @@ export class GitHubForge implements Forge {
     });
   }
 
+  /** No work fails for lack of it. */
+  pullDescription(pull: number): Promise<string> {
+    const { owner, name: repo } = this.#name;
+    return this.#github.octokit.pulls.get({ owner, repo, pull_number: pull }).then(
+      ({ data }) => `${data.title}\n\n${data.body ?? ''}`,
+      () => '',
+    );
+  }
+
   picture(issue: number, id: string): Promise<Picture | null> {
     return loadPicture(this.#github.octokit, this.#github.settings, this.#name, { id, issue });
   }

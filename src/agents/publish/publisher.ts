@@ -24,6 +24,8 @@ export interface PublisherParts {
   readonly comments: () => readonly number[];
   /** The cost of this attempt so far. */
   readonly costUsd: () => number | null;
+  /** The models of all attempts. */
+  readonly models?: () => readonly string[];
   readonly backoffMs: readonly number[];
   readonly signal: AbortSignal;
 }
@@ -191,7 +193,12 @@ export class Publisher {
     if (!forge.opensPullRequests) return published({ branch: this.#branch, commit, pullRequest: null });
     const total = addUsd(job.earlierCostUsd, costUsd() ?? 0);
     const said = splitReplies(description.summary);
-    const { title, body } = pullRequestText(job.task, job.attempt, { ...description, summary: said.summary }, total);
+    const { title, body } = pullRequestText(
+      job.task,
+      job.attempt,
+      { ...description, summary: said.summary, models: this.#parts.models?.() ?? [] },
+      total,
+    );
     const draft = verified === false;
     const open = async (): Promise<TaskResult> => {
       await this.#granted('open', commit, commit);

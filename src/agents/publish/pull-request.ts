@@ -30,6 +30,8 @@ export interface WorkDescription {
   readonly lacksSignOff?: boolean;
   /** Absent: unknown. */
   readonly weakened?: WeakenedTests;
+  /** The models that have worked on it, in their order. Absent: unknown. */
+  readonly models?: readonly string[];
   /** The files that a follow-up has changed. Absent: unknown. */
   readonly files?: readonly string[];
 }
@@ -57,7 +59,7 @@ export function pullRequestText(
     ...(leftOut === null ? [] : [leftOutText(leftOut, shortTask(task.id))]),
     ...(said === '' ? [] : [`### Summary by the agent\n\n${said}`]),
     '---',
-    `Made by issue-mesh: task \`${shortTask(task.id)}\`.${costText(costUsd, attempt)}`,
+    `Made by issue-mesh: task \`${shortTask(task.id)}\`${modelsText(description)}.${costText(costUsd, attempt)}`,
   ];
   return { title: harmlessLine(title, 250), body: parts.join('\n\n') };
 }
@@ -99,6 +101,9 @@ function leftOutText({ files, patch }: LeftOut, task: string): string {
   const list = fenced(files.join('\n'), 2_000);
   return `${intro} The patch is too long for this page: \`peer logs ${task}\` shows it. It changes:\n\n${list}`;
 }
+
+const modelsText = ({ models = [] }: WorkDescription): string =>
+  models.length === 0 ? '' : `, with ${models.map((name) => `\`${name}\``).join(', then ')}`;
 
 /** Empty if no agent has reported a cost. Some attempts may not have started, so it does not count them. */
 const costText = (costUsd: number, attempt: number): string =>

@@ -91,9 +91,13 @@ async function review(
     await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
     const copy = await makeCopy({ root, name: nameOf(repository), mirrorDir, from: gitDir, commit, signal });
     const { wallMs, idleMs, costUsd } = request.limits;
+    const { leftTodayUsd } = request;
     const limited = { ...task, body: { ...task.body, limits: { ...task.body.limits, wallMs, idleMs } } };
     const runs = new AgentRuns({
-      ...{ job: { task: limited, attempt: 1, spendableUsd: costUsd }, sandbox, markPrefix, signal },
+      job: { task: limited, attempt: 1, spendableUsd: costUsd, ...(leftTodayUsd !== undefined && { leftTodayUsd }) },
+      sandbox,
+      markPrefix,
+      signal,
       onEvent: (event) => {
         if (event.type === 'progress') tell({ progress: oneLine(event.text, Limits.line) });
         if (event.type === 'usage') tell({ costUsd: event.costUsd });

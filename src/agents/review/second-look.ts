@@ -67,11 +67,14 @@ const elsewhere = (
 ): Executor => ({
   name,
   session: null,
+  // The daily budget of the other PC applies, and not that of this one.
+  isPrepaid: true,
   usable: async () => ({ usable: true }),
   run: async ({ task, prompt, limits, signal }, onEvent) => {
-    const onNews = ({ progress, costUsd }: ReviewNews): void => {
+    const onNews = ({ progress, costUsd, by: peer }: ReviewNews): void => {
       if (progress !== '') onEvent({ type: 'progress', text: progress });
-      if (costUsd !== null) onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd });
+      if (costUsd !== null)
+        onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd, review: { agent: name, peer, costUsd } });
     };
     const { idleMs, costUsd } = limits;
     const request = {
@@ -108,7 +111,7 @@ async function run(
           prompt: reviewPrompt(workspace.base.commit, wanted),
           followUp: null,
           maxMs: reviewMs,
-          progress: `${executor.name} reviews the change`,
+          isReview: true,
         }),
       signal,
     );

@@ -1,5 +1,9 @@
-import type { Task } from '../../protocol/record.ts';
+import { readText } from '../../base/typed/text-file.ts';
+import type { Draft, Task } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { builtInSpecialists, ownSpecialists, repositorySpecialists } from './folder.ts';
+import { chooseModel, type ModelSetting } from './model.ts';
+import { parseSpecialist } from './parse.ts';
 import {
   type FiledSpecialist,
   noSpecialists,
@@ -43,24 +47,57 @@ export interface Choice {
   readonly notes: readonly string[];
 }
 
-/** Chooses the specialist for a task: the first of the task's specialties that has one, else `general`. */
-export async function chooseSpecialist(task: Task, catalogue: Catalogue, repository: string): Promise<Choice> {
-  const all = joined({ ...noSpecialists, specialists: catalogue.specialists }, await repositorySpecialists(repository));
-  const known = effective(all.specialists);
-  const wanted = [...task.body.requires.specialties, general];
-  const specialist = wanted.map((name) => known.get(name)).find((one) => one !== undefined);
+/** The first of the specialties that has a specialist, else `general`. */
+function firstOf(specialties: readonly string[], specialists: readonly FiledSpecialist[]): FiledSpecialist | undefined {
+  const known = effective(specialists);
+  return [...specialties, general].map((name) => known.get(name)).find((one) => one !== undefined);
+}
+
+/** Chooses the specialist for a task, and its model. */
+export async function chooseSpecialist(
+  task: Task,
+  catalogue: Catalogue,
+  repository: string,
+  setting: ModelSetting = { model: null, hasFailed: false },
+): Promise<Choice> {
+  const { specialties } = task.body.requires;
+  const here = { ...noSpecialists, specialists: [...specialistsOfTask(task), ...catalogue.specialists] };
+  const all = joined(here, await repositorySpecialists(repository));
+  const specialist = firstOf(specialties, all.specialists);
+  const isMissing = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
   const chosen =
     specialist === undefined ? 'no specialist' : `specialist ${specialist.name} (${originText(specialist)})`;
-  const { model = specialist?.model ?? null } = task.body;
   return {
-    specialist: { ...(specialist ?? plainSpecialist), model },
+    specialist: { ...(specialist ?? plainSpecialist), ...chooseModel(task, specialist, setting) },
     notes: [
       ...all.problems.map((problem) => `left out: ${problemText(problem)}`),
       ...all.skipped.map(problemText),
       ...(specialist?.doubts ?? []).map(problemText),
+      ...(isMissing ? [`neither this PC nor the task has a specialist for ${specialties.join(', ')}`] : []),
       chosen,
     ],
   };
+}
+
+/** It comes from the submitter's home. This PC's own file of that name comes later, and so wins. */
+function specialistsOfTask({ body: { requires } }: Task): readonly FiledSpecialist[] {
+  const parsed = requires.specialist && parseSpecialist(requires.specialist.file, requires.specialist.name);
+  if (parsed === undefined || !('specialist' in parsed)) return [];
+  return [{ ...parsed.specialist, origin: 'home', path: 'sent with the task', doubts: [] }];
+}
+
+/** Adds the person's own specialist to what a task asks for, so that every PC can use it. `home` is the state folder. */
+export async function withOwnSpecialist(
+  requires: Draft['requires'],
+  home: string,
+  note: (text: string) => void,
+): Promise<Draft['requires']> {
+  const own = firstOf(requires.specialties, (await readCatalogue(home)).specialists);
+  if (own?.origin !== 'home') return requires;
+  const { text: file } = await readText(own.path, { limit: 2 * Limits.specialist });
+  if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name: own.name, file } };
+  note(`${own.path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
+  return requires;
 }
 
 /** The files that define no specialist, and the likely mistakes in the others. */

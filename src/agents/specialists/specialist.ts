@@ -8,6 +8,8 @@ export interface Specialist {
   readonly prompt: string;
   /** `sonnet`, `opus`, `haiku`, or a model's id; null for the executor's default. */
   readonly model: string | null;
+  /** Replaces a small `model` once its work has failed. Absent: the model stays. */
+  readonly modelAfterFailure?: string | null;
   /**
    * The only tools that the agent may use; null for all that the executor has. A list can take tools away but never add
    * one, because it may come from a repository, and only the executor decides what an agent may do.

@@ -4,6 +4,7 @@ import { requiresByName, requiresOf } from '../../agents/intake/classify/require
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Place, Sight } from '../../agents/intake/place.ts';
 import { originOf, parseIssue, parseRepository, settingFor } from '../../agents/intake/repository.ts';
+import { withOwnSpecialist } from '../../agents/specialists/catalogue.ts';
 import { printable } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
@@ -199,8 +200,12 @@ async function checkRepository({ note }: Origin, draft: Draft, sources: Sources)
 }
 
 /** Makes the task to submit. */
-export async function draftOf({ env }: Origin, flags: TaskOptions, { labels, ...what }: What): Promise<Draft> {
+export async function draftOf({ env, note }: Origin, flags: TaskOptions, { labels, ...what }: What): Promise<Draft> {
   const config = await configFor(env, locateHome(env));
+  const requires =
+    flags.requires === undefined
+      ? requiresOf({ title: what.title, text: what.prompt, labels })
+      : requiresByName(flags.requires);
   const pullLabels = flags.label ?? config.labels ?? [];
   return {
     ...what,
@@ -210,10 +215,7 @@ export async function draftOf({ env }: Origin, flags: TaskOptions, { labels, ...
     path: flags.path ?? null,
     verify: flags.verify ?? null,
     allowWorkflows: flags.allowWorkflows ?? settingFor(what.repository, config.allowWorkflows ?? {}) ?? false,
-    requires:
-      flags.requires === undefined
-        ? requiresOf({ title: what.title, text: what.prompt, labels })
-        : requiresByName(flags.requires),
+    requires: await withOwnSpecialist(requires, locateHome(env).folder, (text) => note(() => text)),
     priority: flags.priority,
     limits: { wallMs: flags.timeout ?? defaultWallMs, idleMs: defaultIdleMs, budgetUsd: flags.budgetUsd ?? null },
   };

@@ -1,3 +1,4 @@
+import { originOf } from '../../agents/attempt/prompt.ts';
 import { type Catalogue, effective } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isPassing } from '../../base/retry.ts';
@@ -225,9 +226,10 @@ export class WatchedIssues implements Mesh {
       return true;
     }
     const limits = { ...earlier.limits, budgetUsd: left };
+    const source = known === null ? draft.source : { ...draft.source, origin: originOf(earlier) };
     const reply = await this.#service.command({
       type: 'submit',
-      draft: draftSchema.parse({ ...earlier, ...draft, limits }),
+      draft: draftSchema.parse({ ...earlier, ...draft, source, limits }),
       again: false,
     });
     return reply.type !== 'refused';

@@ -1,5 +1,6 @@
 import { oneLine } from '../../base/lines.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
+import { modelsText } from '../../facts/task-text.ts';
 import { usdText } from '../../protocol/values/money.ts';
 import { type PullEvent, pullIn } from '../../protocol/values/task-key.ts';
 import type { PullFacts } from '../../protocol/watch.ts';
@@ -21,9 +22,11 @@ export type NameOf = ((peer: string) => string) | null;
 /** What the progress comment says, in Markdown. It changes only when the task's state does. Pure. */
 export function progressText(reported: Reported, nameOf: NameOf): string {
   const { id, attempt, costUsd, result } = reported.task;
+  const models = modelsText(reported.task);
   const about = [
     `task \`${id.slice(0, 8)}\``,
     ...(attempt > 1 ? [`${attempt} attempts`] : []),
+    ...(models === null ? [] : [plain(models)]),
     ...(costUsd ? [usdText(costUsd)] : []),
   ];
   const failures = reported.failed.map((task) => `\n\n**issue-mesh** ${failureText(task, result?.branch ?? '')}`);

@@ -16,6 +16,7 @@ import {
 } from '../../protocol/state.ts';
 import type { RankedAnswer, StoryEvent } from '../../protocol/summary.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
+import { type AttemptDetails, detailsOf } from '../../protocol/values/attempt-details.ts';
 import { byText, type WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { Priorities, shownWord, TriggerEvents } from '../../protocol/values/names.ts';
@@ -69,10 +70,10 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: Rounds = onlyRo
     electors: view.electors.map(namedPeerJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
     bids: view.answers.map(bidJson).sort(bestFirst),
-    attempts: attempts.map((attempt) => attemptJson(attempt, costNow)),
+    attempts: attempts.map((attempt) => attemptJson(attempt, costNow, view.progress ?? {})),
     costUsd: totalCost(view.state, costNow),
     budgetUsd: body.limits.budgetUsd,
-    progress: view.progress && { ...view.progress, at: iso(view.progress.at) },
+    progress: view.progress && { text: view.progress.text, costUsd: view.progress.costUsd, at: iso(view.progress.at) },
     result:
       phase.name === 'done'
         ? { ...resultJson(phase.result, endTimeOf(body, view.state), view.pull), ...branchFate(view) }
@@ -262,8 +263,12 @@ function bidJson({ peer, answer }: RankedAnswer): BidJson {
 const bestFirst = (a: BidJson, b: BidJson): number =>
   Number(a.declined !== null) - Number(b.declined !== null) || b.score - a.score || byText(a.peer, b.peer);
 
-/** `costNow` is the cost of the attempt under way so far. */
-const attemptJson = (attempt: AttemptRecord, costNow: number | null): TaskJson['attempts'][number] => ({
+/** `costNow` and `detailsNow` are those of the attempt under way. */
+const attemptJson = (
+  attempt: AttemptRecord,
+  costNow: number | null,
+  detailsNow: AttemptDetails,
+): TaskJson['attempts'][number] => ({
   number: attempt.number,
   worker: attempt.worker,
   startedAt: iso(attempt.startedAt),
@@ -273,6 +278,7 @@ const attemptJson = (attempt: AttemptRecord, costNow: number | null): TaskJson['
   keptIn: (attempt.outcome?.type === 'failed' ? attempt.outcome.keptIn : null) ?? null,
   costUsd: attempt.endedAt === null ? costNow : attempt.costUsd,
   agent: attempt.agent ?? null,
+  ...detailsOf(attempt.endedAt === null ? detailsNow : attempt),
   checkpoints: attempt.checkpoints.map(({ commit, at, number, finished }) => ({
     commit,
     at: iso(at),

@@ -143,6 +143,10 @@ export class Core {
         return requests.note(id, command.task, command.note, step);
       case 'adopt':
         return generations.adopt(id, command.task, step);
+      case 'spend':
+        this.#machines.funds.spending.add(command.usd, step);
+        this.#machines.worker.handOver(step);
+        return step.reply(id, { type: 'spent' });
       case 'pause':
         bidder.pause();
         return step.reply(id, { type: 'paused' });

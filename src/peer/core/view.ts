@@ -3,7 +3,9 @@ import type { Fate } from '../../protocol/agent.ts';
 import { generationOf } from '../../protocol/generation.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
+import { dayOf } from '../../protocol/values/days.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
+import { addUsd } from '../../protocol/values/money.ts';
 import type { Machines } from './machines.ts';
 import type {
   LostPeerView,
@@ -48,12 +50,20 @@ export class CoreView {
     return membership.lost(this.#now).filter(({ peer }) => members.standing(peer) !== 'removed');
   }
 
-  /** What agents have cost today, in UTC, and the limits. */
+  /**
+   * What agents have cost today, in UTC, and the limits. The mesh's figure comes from the tasks, like that of `peer cost`:
+   * the last advert of a PC that has stopped may lack its last calls.
+   */
   spend(): SpendView {
-    const { config, funds } = this.#machines;
-    const { spending } = funds;
-    const { wallMs } = this.#now;
-    return { here: spending.today(wallMs), meshUsd: spending.ofMesh(wallMs), budgets: config.budgets };
+    const { config, funds, catalogue } = this.#machines;
+    const here = funds.spending.today(this.#now.wallMs);
+    const costs = [...catalogue.all()].flatMap(({ state, progress }) =>
+      state.attempts.map(({ endedAt, costUsd }) => {
+        if (endedAt === null) return progress?.costUsd ?? 0;
+        return dayOf(endedAt, config.timing.budgetDayMs) === here.day ? (costUsd ?? 0) : 0;
+      }),
+    );
+    return { here, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
   }
 
   /** The version of this peer and of each other one that was there in the last 30 days, by id. */

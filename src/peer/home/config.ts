@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { durationMs } from '../../base/duration.ts';
 import { placeText } from '../../base/typed/text-file.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { nameSchema, specialtySchema } from '../../protocol/values/schemas.ts';
+import { expectedModel } from '../../protocol/values/names.ts';
+import { modelSchema, nameSchema, specialtySchema } from '../../protocol/values/schemas.ts';
 import { httpAddress, toMultiaddr } from './address.ts';
 import { Executors, NamedExecutors, SandboxModes } from './choices.ts';
 import { withoutLiberties } from './config-liberties.ts';
@@ -64,6 +65,16 @@ export const configSchema = z
         '[Several agents](money.md#go-on-with-another-agent), instead of `executor`. Each works while those before it have reached their usage limits.',
       ),
     command: z.string().min(1).max(10_000).describe('The command line of your own agent.'),
+    model: modelSchema.describe(
+      '[The model](agents.md#the-model) of agents on this PC, for tasks that name none. Default: that of the specialist, or of the agent.',
+    ),
+    planReservePercent: z
+      .number()
+      .min(0)
+      .max(99)
+      .describe(
+        '[How much of your plan](money.md#keep-some-of-your-plan) is kept for you: with less left, its agent takes no new work. Default: 0.',
+      ),
     dailyBudgetUsd: usdSchema.describe('What agents may cost on this PC in a day (UTC). Default: no limit.'),
     meshDailyBudgetUsd: usdSchema.describe('The same for all PCs together; a soft limit. Default: no limit.'),
     modelPrices: z
@@ -187,6 +198,8 @@ export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<
   executors: 'a list such as ["claude-code", "anthropic"]',
   'executors.*': `one of ${NamedExecutors.join(', ')}`,
   command: 'a command line of 1 to 10000 characters',
+  model: expectedModel,
+  planReservePercent: 'a number from 0 to 99, such as 20',
   dailyBudgetUsd: usd,
   meshDailyBudgetUsd: usd,
   modelPrices: 'an object such as {"my-model": {"input": 2, "output": 10}}',

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { blobIdSchema, commitIdSchema, taskIdSchema } from './ids.ts';
+import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema } from './ids.ts';
 import { Limits } from './limits.ts';
 import { costSchema } from './schemas.ts';
 
@@ -15,11 +15,14 @@ export const reviewRequestSchema = z.object({
   prompt: z.string().max(2 * Limits.prompt),
   limits: z.object({ wallMs: duration, idleMs: duration, costUsd: costSchema.nullable() }),
 });
-export type ReviewRequest = z.infer<typeof reviewRequestSchema>;
+/** The PC that reviews adds what is left of its own budget for today, if it has one. */
+export type ReviewRequest = z.infer<typeof reviewRequestSchema> & { readonly leftTodayUsd?: number };
 
 /** The answer has one of these every few seconds. The last one has the `end`. */
 export const reviewNewsSchema = z.object({
   progress: z.string().max(Limits.line),
+  /** The PC that reviews. The one that asks fills it in. */
+  by: peerIdSchema.optional(),
   costUsd: costSchema.nullable(),
   end: z
     .object({

@@ -1,7 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Executor, ExecutorOutcome } from '../../../src/agents/executors/executor.ts';
+import {
+  costLimitOf,
+  type Executor,
+  type ExecutorEvent,
+  type ExecutorOutcome,
+} from '../../../src/agents/executors/executor.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { waitFor } from '../../support/wait.ts';
 import { type Attempt, usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
@@ -46,4 +52,63 @@ test.each([1, 2])(
 test('with no money to spend, no agent is started', async () => {
   const { reports } = start(dear(overLimit), 0);
   expect(await reports.wait('failed')).toMatchObject({ final: true, costUsd: null });
+});
+
+test('a task without a budget ends at $15, also if its attempts were handed over and none has failed', async () => {
+  const limits: number[] = [];
+  const seeing: Executor = {
+    ...dear(overLimit),
+    run: (context) => {
+      limits.push(costLimitOf(context.limits));
+      return overLimit();
+    },
+  };
+  await pc.start(seeing, { ...jobFor(pc.task()), earlierCostUsd: 13 }).reports.wait('failed');
+  const last = pc.start(seeing, { ...jobFor(pc.task()), attempt: 2, earlierCostUsd: 15.1 });
+  expect(await last.reports.wait('failed')).toMatchObject({ final: true, reason: expect.stringContaining('$15.00') });
+  expect(limits).toEqual([2]);
+});
+
+const telling = (...events: readonly ExecutorEvent[]): Executor => ({
+  ...dear(overLimit),
+  isPrepaid: true,
+  run: async ({ cwd }, onEvent) => {
+    writeFileSync(join(cwd, 'b.txt'), 'all of it');
+    for (const event of events) onEvent(event);
+    return { type: 'finished', summary: null };
+  },
+});
+
+test('the pull request and the core learn the models, but no text in their place', async () => {
+  pc.opensPullRequests();
+  const agent = telling({ type: 'model', name: 'claude-sonnet-5-6' }, { type: 'model', name: '` @everyone' });
+  const { reports, published } = pc.start(agent, { ...jobFor(pc.task()), earlierModels: ['claude-haiku-5-5'] });
+  await published();
+  expect(pc.forge.pulls[0]?.body).toContain(', with `claude-haiku-5-5`, then `claude-sonnet-5-6`.');
+  expect(reports.of('details')).toEqual([{ type: 'details', details: { model: 'claude-sonnet-5-6' } }]);
+});
+
+test('a billed reviewer gets only what is left of today, also beside an agent with a plan', async () => {
+  const reviewer: Executor = {
+    ...dear(overLimit),
+    run: async ({ limits }, onEvent) => {
+      onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: costLimitOf(limits) });
+      return { type: 'finished', summary: 'NO REMARKS' };
+    },
+  };
+  const job = { ...jobFor(pc.task()), spendableUsd: 10, leftTodayUsd: 0.25 };
+  const { reports, published } = pc.start(telling(), job, { reviewer });
+  await published();
+  expect(reports.of('details').at(-1)?.details).toEqual({ review: { agent: 'dear', costUsd: 0.25 } });
+});
+
+test.each([
+  [[{ type: 'plan', usedPercent: 80, resetsAt: wallMs(9) }], [], false],
+  [[{ type: 'plan', usedPercent: 81.5, resetsAt: wallMs(9) }], [9], false],
+  [[], [], true],
+] as const)('with a reserve of 20 percent, %j keeps the plan until %j', async (events, untils, isSilent) => {
+  const { reports, published, log } = pc.start(telling(...events), jobFor(pc.task()), { planReservePercent: 20 });
+  await published();
+  expect(reports.of('reserve').map(({ until }) => until)).toEqual(untils);
+  expect((await log()).includes('has not said how much of its plan is left')).toBe(isSilent);
 });

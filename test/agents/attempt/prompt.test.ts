@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { withAttachments } from '../../../src/agents/attempt/attachments.ts';
-import { promptFor } from '../../../src/agents/attempt/prompt.ts';
+import { withAttachments, withDescription } from '../../../src/agents/attempt/attachments.ts';
+import { originOf, promptFor } from '../../../src/agents/attempt/prompt.ts';
 import { pullTemplateIn } from '../../../src/agents/attempt/pull-template.ts';
 import { pullRequestText } from '../../../src/agents/publish/pull-request.ts';
 import type { Source } from '../../../src/protocol/record.ts';
@@ -153,4 +153,25 @@ test('attached files reach the agent under their own names, and other links and 
   ]);
   expect(asked).toHaveLength(3);
   expect(readFileSync(join(files, 'file-1-crash.log'), 'utf8')).toBe('It broke.');
+});
+
+test('a follow-up knows the issue and the description of its pull request, both as data', async () => {
+  const issue = { type: 'issue', number: 7, url: 'u', author: 'ann', labels: [] as string[] } as const;
+  const origin = originOf(taskFor('/r', { source: issue, title: 'Greet', prompt: 'Say hello.' }).body);
+  const source = {
+    type: 'pull',
+    number: 9,
+    url: 'u',
+    branch: 'b',
+    why: 'reviews',
+    threads: [] as number[],
+    origin,
+  } as const;
+  const forge = { pullDescription: async () => 'feat: greet\n\nIt says hello now.<!-- unseen -->' };
+  const prompt = promptFor(await withDescription(taskFor('/r', { source, prompt: 'Rename it.' }), forge));
+  expect(prompt).toMatch(
+    /Rename it\..*<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\..*It says hello now\.\n<\/issue-text/s,
+  );
+  const ofFork = taskFor('/r', { source: { ...source, fork: { owner: 'o', name: 'n', branch: 'b' } } });
+  expect(await withDescription(ofFork, forge)).toBe(ofFork);
 });

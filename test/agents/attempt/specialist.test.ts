@@ -20,7 +20,7 @@ const seeing = (seen: Specialist[]): Executor => ({
 });
 
 test.each([
-  ['the built-in specialist', null, 'claude-sonnet-5-5', /\[mesh\] specialist testing \(built in\)\n/],
+  ['the built-in specialist', null, null, /\[mesh\] specialist testing \(built in\)\n/],
   [
     'the specialist of its repository, also for a task in a subfolder',
     'packages/web',

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { chooseSpecialist, readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
+import { chooseSpecialist, readCatalogue, withOwnSpecialist } from '../../../src/agents/specialists/catalogue.ts';
 import { noSpecialists, plainSpecialist } from '../../../src/agents/specialists/specialist.ts';
 import { taskFor, useFolder } from '../support.ts';
 import { specialistFile, writeFiles } from './files.ts';
@@ -32,7 +32,7 @@ describe('a task', () => {
     expect((await choose()).specialist.name).toBe('general');
     expect(await choose('mobile')).toMatchObject({
       specialist: { name: 'general' },
-      notes: ['specialist general (built in)'],
+      notes: ['neither this PC nor the task has a specialist for mobile', 'specialist general (built in)'],
     });
   });
 
@@ -87,5 +87,55 @@ describe('if specialists have the same name', () => {
       ],
     });
     expect((await choose('testing')).specialist.prompt).toBe('Theirs.');
+  });
+});
+
+const requiring = (specialty: string) => ({ specialties: [specialty], explicit: false, reason: '' });
+
+describe('the model', () => {
+  it.each([
+    ['a built-in specialist', 'frontend', {}, null, false, 'claude-haiku-5-5'],
+    ['config.json, before a built-in specialist', 'frontend', {}, 'opus', false, 'opus'],
+    ['a specialist of one’s own, before config.json', 'mobile', {}, 'opus', false, 'fable'],
+    ['the task, before all others', 'mobile', { model: 'haiku' }, 'opus', true, 'haiku'],
+    ['the agent, once work has failed on a small one', 'frontend', {}, null, true, null],
+    ['a specialist also after a failure, if it is not small', 'mobile', {}, null, true, 'fable'],
+  ])('is that of %s', async (_, specialty, asked, model, hasFailed, expected) => {
+    own({ 'mobile.md': specialistFile('mobile', 'Mine.', 'model: fable\n') });
+    const task = taskFor('/r', { requires: requiring(specialty), ...asked });
+    const { specialist } = await chooseSpecialist(task, await readCatalogue(home()), repository(), {
+      model,
+      hasFailed,
+    });
+    expect(specialist.model).toBe(expected);
+  });
+});
+
+describe('a specialist of one’s own', () => {
+  const elsewhere = () => join(folder.path, 'server');
+  async function onServer(prompt: string) {
+    own({ 'opus.md': specialistFile('opus', prompt, 'model: opus\n') });
+    const said: string[] = [];
+    const task = taskFor('/r', {
+      requires: await withOwnSpecialist(requiring('opus'), home(), (one) => said.push(one)),
+    });
+    return { said, ...(await chooseSpecialist(task, await readCatalogue(elsewhere()), repository())) };
+  }
+
+  it('travels with the task to a PC that lacks it', async () => {
+    expect(await onServer('Mine.')).toMatchObject({
+      specialist: { name: 'opus', prompt: 'Mine.', model: 'opus' },
+      notes: ['specialist opus (sent with the task)'],
+    });
+  });
+
+  it('gives way to the file of that name on the PC that does the work', async () => {
+    writeFiles(join(elsewhere(), 'agents'), { 'opus.md': specialistFile('opus', 'Of the server.') });
+    expect((await onServer('Mine.')).specialist.prompt).toBe('Of the server.');
+  });
+
+  it('stays at home if it is too large for a task, and the person is told', async () => {
+    const { said, specialist } = await onServer('word '.repeat(8_000));
+    expect([specialist.name, said]).toEqual(['general', [expect.stringContaining('larger than 32 KiB')]]);
   });
 });

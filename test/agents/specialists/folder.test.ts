@@ -22,15 +22,15 @@ const namesOf = async () => (await read()).specialists.map(({ name }) => name);
 const problemsOf = async () => (await read()).problems.map(problemText);
 
 describe('the built-in specialists', () => {
-  it('are five, each with its model', async () => {
+  it('are five, and only frontend names a model', async () => {
     const { specialists, problems } = await builtInSpecialists();
     expect(problems).toEqual([]);
     expect(Object.fromEntries(specialists.map(({ name, model }) => [name, model]))).toEqual({
-      backend: 'claude-sonnet-5-5',
-      devops: 'claude-sonnet-5-5',
+      backend: null,
+      devops: null,
       frontend: 'claude-haiku-5-5',
-      general: 'claude-sonnet-5-5',
-      testing: 'claude-sonnet-5-5',
+      general: null,
+      testing: null,
     });
   });
 
@@ -46,7 +46,7 @@ describe('the built-in specialists', () => {
       ]) {
         expect(prompt).toMatch(part);
       }
-      expect(tools).toEqual(expect.arrayContaining(['Read', 'Edit', 'Write', 'Bash']));
+      expect(tools).toBeNull();
     }
   });
 });

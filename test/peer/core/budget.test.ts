@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
-import type { TaskId } from '../../../src/protocol/values/ids.ts';
+import { type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { violations } from '../../sim/oracles.ts';
 import { type AgentScript, draftOf, endlessAgent, readyToPush } from '../../sim/script.ts';
 import { seedAfter } from '../../sim/seeds.ts';
@@ -280,6 +280,63 @@ describe('the daily budget of the mesh', () => {
     const other = workerOf(world, task);
     expect(world.spend(other)).toMatchObject({ here: { usd: 0 }, meshUsd: 0.6 });
     world.report(other, runOf(task, 2), costs(0.5));
+    world.runFor(3_000);
     expect(world.spend(other).meshUsd).toBe(1.1);
+  });
+
+  it('includes what a peer has spent since its last advert, as `peer cost` does', () => {
+    const world = meshOf();
+    world.runFor(100);
+    const task = submitted(world, world.submit('gamma'));
+    const worker = workerOf(world, task);
+    world.report(worker, runOf(task, 1), { type: 'failed', reason: 'no', final: true, costUsd: 0.6 });
+    untilPhase(world, task, 'failed', 1_000);
+    world.kill(worker);
+    expect(world.spend('gamma').meshUsd).toBe(0.6);
+  });
+});
+
+describe('what an attempt uses', () => {
+  function atWork() {
+    const world = new World(
+      names.map((name) => ({ name, capacity: name === 'alpha' ? 1 : 0 })),
+      { seed: 1, agent: endlessAgent },
+    );
+    world.runFor(100);
+    const task = submitted(world, world.submit('alpha'));
+    const [worker, run] = [workerOf(world, task), runOf(task, 1)];
+    return { world, task, report: (report: AgentReport) => world.report(worker, run, report) };
+  }
+
+  it('is recorded, and a review on another PC does not count for this one', () => {
+    const { world, task, report } = atWork();
+    const details = { model: 'opus', review: { agent: 'codex', peer: 'beta' as PeerId, costUsd: 0.3 } };
+    report(costs(0.5));
+    report({ type: 'details', details });
+    report(fails(0.8));
+    world.until('the next attempt', () => world.started.length === 2, 60_000);
+    expect(world.spend('alpha').here.usd).toBe(0.5);
+    expect(stateAt(world, 'alpha', task)?.attempts[0]).toMatchObject({ ...details, costUsd: 0.8 });
+    expect(world.started[1]?.job).toMatchObject({ failures: 1, earlierModels: ['opus'] });
+  });
+
+  it('a review for another PC counts for this one', () => {
+    const { world } = atWork();
+    world.command('alpha', { type: 'spend', usd: 0.25 });
+    expect(world.spend('alpha').here.usd).toBe(0.25);
+  });
+
+  it('the reserve of a plan keeps new work away until the reset, and stops none', () => {
+    const { world, task, report } = atWork();
+    const until = (world.started[0]?.job.task.body.createdAt ?? 0) + 600_000;
+    report({ type: 'reserve', until: wallMs(until), why: { code: 'usage-limit', said: '18% is left' } });
+    world.runFor(5_000);
+    expect(world.stopped).toEqual([]);
+    report(readyToPush);
+    untilPhase(world, task, 'done', 20_000);
+    submitted(world, world.submit('alpha'));
+    world.runFor(500_000);
+    expect(world.started).toHaveLength(1);
+    world.until('it is taken', () => world.started.length === 2, 200_000);
   });
 });

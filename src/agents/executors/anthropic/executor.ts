@@ -82,6 +82,7 @@ export class AnthropicExecutor implements Executor {
     onEvent: (event: ExecutorEvent) => void,
   ): Promise<ExecutorOutcome> {
     const { limits, signal, confine, words } = context;
+    onEvent({ type: 'model', name: modelId(context.specialist.model, this.#settings.ownModel) });
     const order = join(context.folder, 'order.json');
     await writeFresh(order, JSON.stringify(this.#order(context, gate)));
     const input = await openInputPipe(join(context.folder, 'input'));

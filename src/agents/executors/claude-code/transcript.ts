@@ -103,6 +103,7 @@ export class Transcript {
   }
 
   #onSystem(event: EventOf<'system'>): readonly ExecutorEvent[] {
+    if (event.subtype === 'init' && event.model !== undefined) return [{ type: 'model', name: event.model }];
     if (event.subtype === 'permission_denied') {
       return this.#denied(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }

@@ -84,6 +84,7 @@ export class Supervision {
       publication: state.publication,
       checkpoint: state.checkpoint,
       spentUsd: state.spentUsd,
+      ...(state.failures > 0 && { failures: state.failures }),
       ...(notes.length > 0 && { notes }),
     });
   }
@@ -189,7 +190,8 @@ export class Supervision {
     if (!this.#auctions.isOpen)
       announcer.note('lapsed', `attempt ${attempt} of ${this.#tenure.name(worker)}: ${reason}`, step, { attempt });
     const costUsd = this.reportedCostUsd();
-    const end: Change = (last) => endAttempt(last, outcome, step.wallMs, costUsd);
+    const details = this.#tenure.parts.catalogue.get(this.#tenure.task)?.progress ?? {};
+    const end: Change = (last) => endAttempt(last, outcome, step.wallMs, costUsd, undefined, details);
     const ended = end(state);
     if (isTerminal(ended) || outOfBudgetReason(ended, seat.task.body) !== null) return this.#tenure.write(end, step);
     this.#auctions.place(end, step);
@@ -234,7 +236,8 @@ export class Supervision {
   }
 
   /** assigned | publishing → open, done or failed, as the worker reported. */
-  #end({ outcome, costUsd, attempt, agent }: MessageOf<'outcome'>, worker: PeerId, step: Step): void {
+  #end(message: MessageOf<'outcome'>, worker: PeerId, step: Step): void {
+    const { outcome, costUsd, attempt, agent } = message;
     const saved = this.#tenure.state.attempts.find(({ number }) => number === attempt)?.checkpoints ?? [];
     const isUnbegun = outcome.type === 'refused' && costUsd === null && saved.length === 0;
     const wasInterrupted = outcome.type === 'quota' || outcome.type === 'drained';
@@ -247,7 +250,7 @@ export class Supervision {
     const until = outcome.type === 'quota' ? outcome.until : null;
     const declined = why === null ? [] : groupDeclines([{ name, decline: decline(why, until) }]);
     this.#tenure.announcer.note('ended', `attempt ${attempt} ${how}`, step, { attempt, declined });
-    const end: Change = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent);
+    const end: Change = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
     this.#tenure.write(outcome.type === 'done' ? this.#finishing(end, step) : end, step);
   }
 

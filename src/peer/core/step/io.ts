@@ -139,6 +139,8 @@ export type Command =
    * A person declares a majority of the electors gone for good, and starts a new generation on the peers that are up.
    */
   | { readonly type: 'adopt'; readonly task: TaskId }
+  /** An agent of this PC has spent this much on a review for another PC. */
+  | { readonly type: 'spend'; readonly usd: number }
   /** Take no more work until `resume`. Running attempts continue. */
   | { readonly type: 'pause' }
   /** Take work again and forget every usage limit, since it may have ended. */
@@ -175,6 +177,7 @@ export type Reply =
   | { readonly type: 'adopted'; readonly task: TaskId; readonly givenUp: readonly PeerId[] }
   /** Enough of its electors are reachable, so the task needs no adoption. */
   | { readonly type: 'has-quorum' }
+  | { readonly type: 'spent' }
   | { readonly type: 'paused' }
   | { readonly type: 'resumed' }
   | { readonly type: 'watched' }

@@ -27,6 +27,8 @@ export class AgentLimits {
   readonly #account: string | null;
   readonly #timing: CoreConfig['timing'];
   #own: Unavailability | null;
+  /** The rest of the plan is kept for its owner. */
+  #reserved: Unavailability | null;
   /** Limits reported by other peers with the same account. */
   readonly #heard = new Map<PeerId, Unavailability>();
   /** A person has said that limits up to this time no longer apply. */
@@ -42,6 +44,20 @@ export class AgentLimits {
     this.#account = account;
     this.#timing = timing;
     this.#own = quotas.find(({ executor }) => executor === this.#key)?.quota ?? null;
+    this.#reserved = quotas.find(({ executor }) => executor === this.#reserveKey)?.quota ?? null;
+  }
+
+  /** Why the agent takes no new work, although its running work may go on. */
+  reserved(now: WallMs): Unavailability | null {
+    return this.#reserved !== null && this.#reserved.until > now ? this.#reserved : null;
+  }
+
+  reserve({ until, why }: Pick<QuotaReport, 'until' | 'why'>, step: Step): void {
+    const now = step.wallMs;
+    const end = Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + longestQuotaMs);
+    if (end <= (this.#reserved?.until ?? now)) return;
+    this.#reserved = { until: wallMs(end), why };
+    step.persist({ kind: 'quota', executor: this.#reserveKey, quota: this.#reserved });
   }
 
   /** The limit that applies now and ends last; null if there is none. */
@@ -70,6 +86,8 @@ export class AgentLimits {
     const last = [this.#own, ...this.#heard.values()].reduce(later, null);
     if (last !== null && last.until > this.#forgottenUntil) this.#forgottenUntil = last.until;
     this.#heard.clear();
+    if (this.#reserved !== null) step.persist({ kind: 'quota', executor: this.#reserveKey, quota: null });
+    this.#reserved = null;
     if (this.#own === null) return;
     this.#own = null;
     step.persist({ kind: 'quota', executor: this.#key, quota: null });
@@ -97,6 +115,10 @@ export class AgentLimits {
     if (this.#own === null || this.#own.until > step.wallMs) return;
     this.#own = null;
     step.persistLazily({ kind: 'quota', executor: this.#key, quota: null });
+  }
+
+  get #reserveKey(): string {
+    return `${this.#key} reserve`;
   }
 
   /** Each executor and account has its own limits. */

@@ -12,7 +12,7 @@ import { AgentLimits, later, type Unavailability } from './agent-limits.ts';
 import { isLast, Spending, withCredibleCost } from './spending.ts';
 
 /** The agent of a run, and the most that the run may spend, in USD. */
-export type Means = Pick<Job, 'agent' | 'spendableUsd'>;
+export type Means = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
 
 /**
  * What this peer can afford: the usage limits of its agents, its own daily budget, and that of the mesh. The first two
@@ -83,10 +83,12 @@ export class Funds {
     if (agent !== undefined) this.#agentOf.set(run, agent);
     const { budgetUsd } = body.limits;
     const ofTask = budgetUsd === null ? null : leftUsd(budgetUsd, spentUsd);
-    const ofDay = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : this.#leftToday(step.wallMs);
-    if (ofDay === null || (ofTask !== null && ofTask <= ofDay)) return { agent: agent?.name, spendableUsd: ofTask };
+    const leftTodayUsd = this.#leftToday(step.wallMs);
+    const ofDay = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : leftTodayUsd;
+    const means = { agent: agent?.name, ...(leftTodayUsd !== null && { leftTodayUsd }) };
+    if (ofDay === null || (ofTask !== null && ofTask <= ofDay)) return { ...means, spendableUsd: ofTask };
     this.#dayLimits.set(run, ofDay);
-    return { agent: agent?.name, spendableUsd: ofDay };
+    return { ...means, spendableUsd: ofDay };
   }
 
   /**
@@ -102,6 +104,7 @@ export class Funds {
       this.#dayLimits.delete(run);
       this.#agentOf.delete(run);
     }
+    if (report.type === 'reserve') agent?.reserve(report, step);
     if (report.type === 'quota') return { ...report, until: agent?.meet(report, step) ?? report.until };
     if (report.type !== 'failed' || report.final || dayLimit === undefined || costUsd < dayLimit) return report;
     const budgetUsd = this.#config.budgets.dailyUsd ?? 0;
@@ -128,7 +131,7 @@ export class Funds {
 
   /** Why the agent takes no new work. */
   #obstacle(agent: AgentLimits, now: WallMs): Unavailability | null {
-    return this.#limit(agent, now) ?? (agent.isPrepaid ? null : this.#meshBudget(now));
+    return later(this.#limit(agent, now), agent.reserved(now)) ?? (agent.isPrepaid ? null : this.#meshBudget(now));
   }
 
   /** Why the agent may not even continue. If there are several reasons, the one that lasts longest. */

@@ -74,7 +74,7 @@ export class Reporter {
   tellEnd(run: Run, { outcome, costUsd }: RunEnd, step: Step): void {
     const { agent } = run;
     const about = { ...this.#about(run), ...(agent !== undefined && { agent }) };
-    this.#toLeader(run, { type: 'outcome', ...about, outcome, costUsd }, step);
+    this.#toLeader(run, { type: 'outcome', ...about, ...run.details, outcome, costUsd }, step);
   }
 
   #sendRequest(run: Run, { step: publishStep, fields, sentAt }: PublishRequest, step: Step): void {

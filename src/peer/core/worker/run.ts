@@ -3,6 +3,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import type { Progress } from '../../../protocol/summary.ts';
+import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
@@ -38,6 +39,7 @@ export interface Run {
   readonly saving: Saving;
   /** What runs it, if the PC has a choice. */
   agent: string | undefined;
+  details: AttemptDetails;
   leader: PeerId;
   /** When a leader last confirmed that this attempt is the current one. */
   ackedAt: MonoMs;
@@ -62,6 +64,7 @@ export const startedRun = (task: Task, attempt: number, notes: readonly Note[], 
   attempt,
   saving: new Saving(),
   agent: undefined,
+  details: {},
   leader,
   ackedAt: step.monoMs,
   progress: null,

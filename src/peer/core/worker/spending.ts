@@ -21,6 +21,8 @@ export class Spending {
   readonly #days: Map<number, number>;
   /** The last reported total of each open run. */
   readonly #told = new Map<RunId, number>();
+  /** The part of each open run's cost that another PC pays, because it reviews the work. */
+  readonly #paidElsewhere = new Map<RunId, number>();
   readonly #others = new Map<PeerId, DaySpend>();
 
   constructor(config: CoreConfig, { spend }: Pick<Stored, 'spend'>) {
@@ -65,18 +67,21 @@ export class Spending {
     for (const [peer, { day }] of this.#others) if (Math.abs(day - today) > 1) this.#others.delete(peer);
   }
 
-  /** Adds the report's increase to today's sum. Returns the total cost of the run. */
+  /** Adds the report's increase to today's sum. Returns what the run has cost on this PC. */
   count(run: RunId, report: AgentReport, step: Step): number {
     const before = this.#told.get(run) ?? 0;
-    const said = ('costUsd' in report ? report.costUsd : null) ?? 0;
+    const review = report.type === 'details' ? report.details.review : undefined;
+    if (review?.peer !== undefined) this.#paidElsewhere.set(run, review.costUsd);
+    const said = addUsd(('costUsd' in report ? report.costUsd : null) ?? 0, -(this.#paidElsewhere.get(run) ?? 0));
+    if (isLast(report)) this.#paidElsewhere.delete(run);
     const total = said > before ? said : before;
     if (isLast(report)) this.#told.delete(run);
     else this.#told.set(run, total);
-    if (total > before) this.#add(total - before, step);
+    if (total > before) this.add(total - before, step);
     return total;
   }
 
-  #add(usd: number, step: Step): void {
+  add(usd: number, step: Step): void {
     const today = this.today(step.wallMs);
     for (const day of this.#days.keys()) {
       if (day >= today.day - 1) continue;
@@ -96,4 +101,5 @@ export function withCredibleCost(report: AgentReport): AgentReport {
 }
 
 /** Whether this is the last report of its run. */
-export const isLast = ({ type }: AgentReport): boolean => !['progress', 'heard', 'checkpoint', 'ready'].includes(type);
+export const isLast = ({ type }: AgentReport): boolean =>
+  !['progress', 'details', 'reserve', 'heard', 'checkpoint', 'ready'].includes(type);

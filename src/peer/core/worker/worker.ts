@@ -65,7 +65,7 @@ export class Worker {
   }
 
   onAssign(from: PeerId, message: MessageOf<'assign'>, { mayStart, mustTest }: Terms, step: Step): void {
-    const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, notes } = message;
+    const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, failures, notes } = message;
     const known = this.#runs.get(runIdOf(id, attempt));
     if (known !== undefined) return this.#reporter.follow(known, from, step);
     if ((this.#taken.get(id) ?? 0) >= attempt) return;
@@ -89,6 +89,7 @@ export class Worker {
     const saved = savedWorkOf({ task, state: { ...state, checkpoint } });
     const means = this.#funds.allot(run.id, task, earlierCostUsd, step);
     run.agent = means.agent;
+    const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
     step.startAgent({
       run: run.id,
       task,
@@ -98,6 +99,8 @@ export class Worker {
       ...means,
       earlierCostUsd,
       mustTest,
+      ...(failures !== undefined && { failures }),
+      ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes && { notes }),
     });
     step.emit({ type: 'attempt-started', task: id, attempt });
@@ -148,8 +151,14 @@ export class Worker {
           text: report.text.slice(0, Limits.line),
           costUsd: report.costUsd ?? costOf(run),
           at: step.wallMs,
+          ...run.details,
         };
         this.#catalogue.progress(run.task.id, run.attempt, run.progress, step);
+        return;
+      case 'details':
+        run.details = report.details;
+        return;
+      case 'reserve':
         return;
       case 'heard':
         run.heard = report.keys;
