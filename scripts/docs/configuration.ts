@@ -62,6 +62,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   told: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',
   costs: 'What agents have cost, for a year. `peer cost` shows it.',
   pulls: 'Written by older versions only: what people have merged, closed or dismissed. The store has that now.',
+  restingPulls: 'Which open pull requests need nothing, so that a restart costs few requests. It may be deleted.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',

@@ -37,6 +37,7 @@ export function reportProgress({ env }: ProcessContext, service: PeerService, fr
     const tasks = known.map((one) => ({
       task: taskJson({ ...one, progress: null }),
       pull: one.pull,
+      base: one.task.body.base,
       failed: failedFollowUps(view, one),
     }));
     const names = new Map<string, string>(view.names());

@@ -44,6 +44,7 @@ import type { StartFlags, StartOptions } from './start-options.ts';
 import { startService } from './start-service.ts';
 import { onSignals, stopper } from './stopping.ts';
 import { recallEndedPulls } from './watching/ended-pulls.ts';
+import { RestingPulls } from './watching/resting-pulls.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 import { webhookPath, webhooksFor } from './watching/webhooks.ts';
 
@@ -121,7 +122,8 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   if (!isAlone) {
     open.defer(onSignals(context, stop, ended.reject));
     await recallEndedPulls(service, home.pulls);
-    watching = open.adopt(startWatching(context, service, offer.catalogue, log), (one) => one.close());
+    const resting = new RestingPulls(home.restingPulls);
+    watching = open.adopt(startWatching(context, service, offer.catalogue, log, resting), (one) => one.close());
     open.defer(reportProgress(context, service, watching.freeAt));
     open.defer(await notifyPeople(service, { path: home.told, channels: channelsFor(options, context), log }));
   }

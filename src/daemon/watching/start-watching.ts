@@ -1,10 +1,12 @@
 import type { Catalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawn } from '../../base/supervisor.ts';
+import { checkToken } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { createOctokit } from '../../github/api/github-http.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
 import { BlockedClient, waitText } from '../../github/blocked/client.ts';
+import { loginTrouble } from '../../github/logins/login.ts';
 import { backlogOf } from '../../github/watch/backlog.ts';
 import { WatchClient } from '../../github/watch/client.ts';
 import type { Delivery } from '../../github/watch/events.ts';
@@ -20,6 +22,7 @@ import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { tellBranches } from './folder-branches.ts';
+import type { RestingPulls } from './resting-pulls.ts';
 import { tellUnwatched } from './unwatched-pulls.ts';
 import { type Submitted, WatchedIssues } from './watched-issues.ts';
 
@@ -36,6 +39,9 @@ export const supervisedClock = (name: string): Clock => ({
 const unwatchedMs = 2 * 60_000;
 /** The same for branches in folders. Each takes two git commands, and people look at the status soon after a merge. */
 const branchesMs = 30_000;
+const saveMs = 10_000;
+/** How often to try a token that GitHub has rejected. */
+const loginMs = 60_000;
 
 export interface RunningWatcher extends Watching {
   /** Handles a webhook. Must not throw, because nobody waits for it. */
@@ -51,10 +57,11 @@ export function startWatching(
   service: PeerService,
   catalogue: Catalogue,
   log: Log,
+  resting: RestingPulls | null = null,
 ): RunningWatcher {
   const settings = gitHubSettings(context.env);
   const clock = supervisedClock('watching repositories');
-  const issues = new WatchedIssues(context, service, catalogue, log);
+  const issues = new WatchedIssues(context, service, catalogue, log, resting);
   const clientIfLoggedIn = (): WatchClient | null =>
     settings.login.isThere ? new WatchClient(settings, clock.now) : null;
   const watcherWith = (login: WatchClient | null): Watcher =>
@@ -92,6 +99,11 @@ export function startWatching(
   const looks = [
     lookRegularly('looking at branches in folders', branchesMs, () => tellBranches(service, clock.now())),
     lookRegularly('looking at pull requests', unwatchedMs, lookAtPulls),
+    every('saving the state of pull requests', saveMs, () => issues.saveResting()),
+    every('checking the GitHub login', loginMs, async () => {
+      // Tasks wait for this PC until GitHub accepts a request again.
+      if (loginTrouble(settings.login)?.code === 'token-rejected') await checkToken(context.env);
+    }),
   ];
   return {
     deliver: (delivery) => spawn('handling a webhook', () => watcher.deliver(delivery)),
@@ -120,7 +132,8 @@ export function startWatching(
         const octokit = createOctokit(settings);
         const blocked = new BlockedClient(octokit);
         for (const { issue, trigger } of await backlogOf(octokit, watch)) {
-          const blockers = 'refused' in trigger ? [] : await blocked.blockers(watch, issue);
+          const blockers =
+            'refused' in trigger ? [] : await blocked.blockers(watch, issue, (key) => issues.rounds(key));
           if (blockers.length > 0) {
             await blocked.say(watch, issue, blockers);
             notes.push(`#${issue} ${waitText(blockers)}`);

@@ -1,6 +1,7 @@
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
 import { factsOf, type PullClient } from '../../github/follow-up/client.ts';
+import { digestOf } from '../../github/follow-up/overview.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
@@ -18,12 +19,24 @@ export async function tellUnwatched(
 ): Promise<void> {
   for (const repository of unwatched(service)) {
     const facts: PullFacts[] = [];
-    for (const { number, task } of issues.ownPulls(repository)) {
+    const own = issues.ownPulls(repository).filter(({ task, told }) => {
       const worker = task && service.view().task(task)?.state.attempts.at(-1)?.worker;
-      if (worker !== service.self) continue;
+      return worker === service.self && told?.state !== 'merged';
+    });
+    const rows = await client.overview(
+      repository,
+      own.map(({ number }) => number),
+    );
+    for (const { number, told } of rows === null ? [] : own) {
+      const row = rows?.get(number);
+      const digest = row && digestOf(number, row, 'unwatched', now());
+      if (digest !== undefined && told?.digest === digest) {
+        facts.push({ ...told, at: now() });
+        continue;
+      }
       try {
-        const pull = await client.read(repository, number, () => false);
-        facts.push(factsOf(repository, number, pull, [], now()));
+        const found = factsOf(repository, number, await client.read(repository, number, () => false), [], now());
+        facts.push(digest === undefined || found.checks === 'running' ? found : { ...found, digest });
       } catch (error) {
         if (!(error instanceof ForgeError) || error.status === null) throw error;
         // The repository is gone, or this login may not read it any more. Each further refusal would cost rate limit.

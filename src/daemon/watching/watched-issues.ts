@@ -28,6 +28,7 @@ import { commentIn, commentKey } from '../../protocol/values/notes.ts';
 import { issueIn, issueKey, pullPrefixIn } from '../../protocol/values/task-key.ts';
 import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
 import { draftOf, type Origin, ofIssue, ofPrompt } from '../requests/draft.ts';
+import type { RestingPulls } from './resting-pulls.ts';
 
 /** `isFull`: it can be submitted once other tasks have ended. */
 export type Submitted = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
@@ -37,10 +38,18 @@ export class WatchedIssues implements Mesh {
   readonly #origin: Origin;
   readonly #service: PeerService;
   readonly #log: Log;
+  readonly #resting: RestingPulls | null;
   readonly #specialists: ReadonlyMap<string, unknown>;
 
-  constructor({ env }: ProcessContext, service: PeerService, { specialists }: Catalogue, log: Log) {
+  constructor(
+    { env }: ProcessContext,
+    service: PeerService,
+    { specialists }: Catalogue,
+    log: Log,
+    resting: RestingPulls | null = null,
+  ) {
     this.#log = log;
+    this.#resting = resting;
     // Notes about single issues are dropped, because nobody would read them.
     this.#origin = { env, cwd: '/', note: () => {} };
     this.#service = service;
@@ -70,8 +79,14 @@ export class WatchedIssues implements Mesh {
       const hasAsked = end?.name === 'failed' && end.question !== undefined;
       const isRetry = trigger === undefined || trigger.at <= lastEnd;
       const askedAt = wallMs(Math.max(lastEnd, isRetry ? createdAt : trigger.at));
+      const merged = known?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
       // By a clock that is late, it ended before GitHub's event. That would then start the same work again.
-      const ended = { endedAt: endedAt && wallMs(Math.max(askedAt, endedAt)), pull, hasAsked };
+      const ended = {
+        endedAt: endedAt && wallMs(Math.max(askedAt, endedAt)),
+        pull,
+        hasAsked,
+        ...(known?.pull?.state === 'merged' && { merged }),
+      };
       // Nobody looks at a task that was pruned, or tried again.
       if (end?.name !== 'failed' || known === null || rounds.some((other) => other.round > round))
         return { task, askedAt, ...ended };
@@ -183,7 +198,7 @@ export class WatchedIssues implements Mesh {
   ownPulls(repository: RepositoryName): readonly OwnPull[] {
     const key = watchKeyOf(repository);
     const pulls = new Map<number, OwnPull>();
-    for (const { task, state, pull: told } of this.#service.view().tasks()) {
+    for (const { task, state, pull } of this.#service.view().tasks()) {
       const { body } = task;
       if (state.phase.name !== 'done' || body.repository.type !== 'github' || body.source.type === 'pull') continue;
       const { pullRequest } = state.phase.result;
@@ -193,6 +208,7 @@ export class WatchedIssues implements Mesh {
         body.source.type === 'issue' && round !== undefined
           ? { number: body.source.number, askedAt: round.askedAt }
           : null;
+      const told = pull ?? this.#resting?.get({ repository: key, number: pullRequest.number }) ?? null;
       pulls.set(pullRequest.number, { number: pullRequest.number, task: task.id, issue, heard: heardIn(state), told });
     }
     return [...pulls.values()];
@@ -263,6 +279,20 @@ export class WatchedIssues implements Mesh {
   async tellPulls(pulls: readonly PullFacts[]): Promise<void> {
     for (let from = 0; from < pulls.length; from += Limits.pullsPerMessage)
       await this.#service.command({ type: 'pulls', pulls: pulls.slice(from, from + Limits.pullsPerMessage) });
+  }
+
+  /** Every PC does this, because any of them may poll after the next restart. */
+  async saveResting(): Promise<void> {
+    const pulls = this.#service
+      .view()
+      .tasks()
+      .flatMap(({ task, state, pull }) => {
+        const { repository } = task.body;
+        const number = state.phase.name === 'done' ? state.phase.result.pullRequest?.number : undefined;
+        if (repository.type !== 'github' || number === undefined || isLongAgo(state)) return [];
+        return pull ?? this.#resting?.get({ repository: watchKeyOf(repository), number }) ?? [];
+      });
+    await this.#resting?.save(pulls);
   }
 }
 

@@ -65,6 +65,25 @@ export class IssueClient {
     return parsed(z.array(commentSchema), await this.#octokit.paginate(this.#octokit.rest.issues.listComments, asked));
   }
 
+  /** By issue: the comments that were written or edited since that time, as far as so many pages have them. */
+  async commentsSince(sinceMs: number, mostPages: number): Promise<ReadonlyMap<number, readonly Comment[]>> {
+    const schema = z.array(commentSchema.extend({ html_url: z.string() }));
+    const query = {
+      since: new Date(sinceMs).toISOString(),
+      sort: 'updated',
+      direction: 'desc',
+      per_page: pageSize,
+    } as const;
+    const comments = new Map<number, z.infer<typeof schema>[number]>();
+    for (let page = 1, isLast = false; !isLast && page <= mostPages; page += 1) {
+      const { data } = await this.#octokit.rest.issues.listCommentsForRepo({ ...this.#where, ...query, page });
+      // An edit moves a comment to the first page, so another one may be listed twice.
+      for (const comment of parsed(schema, data)) comments.set(comment.id, comment);
+      isLast = data.length < pageSize;
+    }
+    return Map.groupBy(comments.values(), ({ html_url }) => Number(/(\d+)#[^/]*$/.exec(html_url)?.[1]));
+  }
+
   /** The comments of the last two pages, oldest first. `total` is how many there are. */
   async newestComments(number: number, total: number): Promise<readonly Comment[]> {
     const lastPage = Math.ceil(total / pageSize);
@@ -84,8 +103,10 @@ export class IssueClient {
     return parsed(z.array(eventSchema), events);
   }
 
-  async comment(number: number, body: string): Promise<void> {
-    await this.#octokit.rest.issues.createComment({ ...this.#where, issue_number: number, body });
+  /** Returns its id. */
+  async comment(number: number, body: string): Promise<number> {
+    const { data } = await this.#octokit.rest.issues.createComment({ ...this.#where, issue_number: number, body });
+    return parsed(commentSchema, data).id;
   }
 
   /** Writes these comments, except for those whose marker is there already. */

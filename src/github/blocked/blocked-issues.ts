@@ -33,25 +33,27 @@ export class BlockedIssues {
   async learn(repository: RepositoryName, { label }: Watch, recent: readonly Comment[]): Promise<void> {
     const { client, rounds } = this.#parts;
     const known = this.#known ?? new Set();
-    if (this.#known === null) {
-      for (const issue of await client.labelled(repository, label)) {
-        const isIdle = rounds(issueKey(repository, issue)).every(({ endedAt }) => endedAt !== null);
-        if (isIdle && (await client.hasSaid(repository, issue))) known.add(issue);
-      }
-    }
+    const trusted = new Map<string, boolean>();
+    const seen = new Set<number>();
     for (const comment of recent.filter(({ body }) => isProgressComment(body))) {
       const { issue, by } = fromComment(comment) ?? {};
-      if (issue === undefined || by == null || !(await client.isTrusted(repository, by.login))) continue;
+      if (issue === undefined || by == null) continue;
+      trusted.set(by.login, trusted.get(by.login) ?? (await client.isTrusted(repository, by.login)));
+      if (!trusted.get(by.login)) continue;
+      seen.add(issue);
       if (isBlockedComment(comment.body)) known.add(issue);
       else known.delete(issue);
+    }
+    for (const issue of this.#known === null ? await client.labelled(repository, label) : []) {
+      const isIdle = rounds(issueKey(repository, issue)).every(({ endedAt }) => endedAt !== null);
+      if (!seen.has(issue) && isIdle && (await client.hasSaid(repository, issue))) known.add(issue);
     }
     this.#known = known;
   }
 
   /** Returns false if nothing blocks this issue. Otherwise says on it what it waits for. */
   async holds(repository: RepositoryName, issue: number): Promise<boolean> {
-    const own = this.#parts.rounds(issueKey(repository, issue)).flatMap(({ pull }) => pull ?? []);
-    const blockers = await this.#parts.client.blockers(repository, issue, own);
+    const blockers = await this.#parts.client.blockers(repository, issue, this.#parts.rounds);
     if (blockers.length === 0) return false;
     await this.#parts.client.say(repository, issue, blockers);
     this.#known?.add(issue);

@@ -7,7 +7,8 @@ import { fetchIssue, type IssueSnapshot, type Reading } from '../issues.ts';
 const blockersSchema = z.array(z.object({ number: z.int(), state: z.string(), html_url: z.string() }));
 
 /**
- * The open issues that must be closed first, as people write them: `#5`, or `acme/tools#5` in another repository.
+ * The open issues that must be closed first: those that block it, and its sub-issues. They are named as people write
+ * them: `#5`, or `acme/tools#5` in another repository.
  * @throws ForgeError
  */
 export async function openBlockers(
@@ -17,13 +18,19 @@ export async function openBlockers(
 ): Promise<readonly string[]> {
   const { parsed, unlessMissing } = await import('../api/answers.ts');
   const asked = { owner, repo, issue_number: issue, per_page: 100 };
-  // Older versions of GitHub Enterprise have no dependencies.
-  const answer = await unlessMissing(octokit.rest.issues.listDependenciesBlockedBy(asked));
-  const open = parsed(blockersSchema, answer?.data ?? []).filter(({ state }) => state === 'open');
-  return open.map(({ number, html_url: url }) => {
+  // Older versions of GitHub Enterprise have neither list.
+  const answers = await Promise.all([
+    unlessMissing(octokit.rest.issues.listDependenciesBlockedBy(asked)),
+    unlessMissing(octokit.rest.issues.listSubIssues(asked)),
+  ]);
+  const open = answers
+    .flatMap((answer) => parsed(blockersSchema, answer?.data ?? []))
+    .filter(({ state }) => state === 'open');
+  const names = open.map(({ number, html_url: url }) => {
     const [, home = ''] = /([^/]+\/[^/]+)\/issues\/\d+$/.exec(url) ?? [];
     return `${home.toLowerCase() === `${owner}/${repo}`.toLowerCase() ? '' : home}#${number}`;
   });
+  return [...new Set(names)];
 }
 
 /** An issue that a person submits by hand. */

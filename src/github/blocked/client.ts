@@ -10,6 +10,7 @@ import { type Comment, IssueClient } from '../api/issue-client.ts';
 import { mayRepeat } from '../api/visibility.ts';
 import { Writers } from '../api/writers.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../report/marker.ts';
+import type { Round } from '../watch/triggers.ts';
 import { openBlockers } from './blockers.ts';
 import { openSolutions } from './solutions.ts';
 
@@ -40,13 +41,23 @@ export class BlockedClient {
   }
 
   /**
-   * What must be closed before the work starts: other issues, and pull requests by which people solve this one. `own` are
-   * pull requests of the mesh.
+   * What must be closed before the work starts: other issues, and pull requests by which people solve this one. `rounds`
+   * gives the mesh's tasks for an issue.
    */
-  async blockers(repository: RepositoryName, issue: number, own: readonly number[] = []): Promise<readonly string[]> {
-    const ours = new Set(own.map((pull) => `#${pull}`));
+  async blockers(
+    repository: RepositoryName,
+    issue: number,
+    rounds: (key: TaskKey) => readonly Round[],
+  ): Promise<readonly string[]> {
+    const ours = new Set(rounds(issueKey(repository, issue)).map(({ pull }) => `#${pull}`));
     const pulls = (await this.#solutionsOf(repository, issue)).filter((pull) => !ours.has(pull));
-    return [...(await openBlockers(this.#octokit, repository, issue)), ...pulls];
+    // GitHub leaves an issue open after a merge into another base than the default one.
+    const isMerged = (name: string): boolean => {
+      const [, owner = repository.owner, repo = repository.name, number] = /^(?:(.+)\/(.+))?#(\d+)$/.exec(name) ?? [];
+      const all = rounds(issueKey({ owner, name: repo }, Number(number)));
+      return all.toSorted((a, b) => a.askedAt - b.askedAt).at(-1)?.merged === 'named-base';
+    };
+    return [...(await openBlockers(this.#octokit, repository, issue)).filter((name) => !isMerged(name)), ...pulls];
   }
 
   /** A question in GraphQL always costs rate limit, so the answer is kept for a while. */

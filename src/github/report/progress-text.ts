@@ -14,13 +14,15 @@ export interface Reported {
   readonly pull: Pick<PullFacts, 'state' | 'isStopped'> | null;
   /** The follow-ups that failed on its pull request. */
   readonly failed: readonly TaskJson[];
+  /** Where its pull request goes. Absent or null: to the default branch. */
+  readonly base?: string | null;
 }
 
 /** Null in public repositories, where the comment must not reveal the names of a person's PCs. */
 export type NameOf = ((peer: string) => string) | null;
 
 /** What the progress comment says, in Markdown. It changes only when the task's state does. Pure. */
-export function progressText(reported: Reported, nameOf: NameOf): string {
+export function progressText(reported: Reported, nameOf: NameOf, defaultBranch?: string): string {
   const { id, attempt, costUsd, result } = reported.task;
   const models = modelsText(reported.task);
   const about = [
@@ -30,7 +32,12 @@ export function progressText(reported: Reported, nameOf: NameOf): string {
     ...(costUsd ? [usdText(costUsd)] : []),
   ];
   const failures = reported.failed.map((task) => `\n\n**issue-mesh** ${failureText(task, result?.branch ?? '')}`);
-  return `**issue-mesh** ${stateText(reported, nameOf)}\n\n<sub>${about.join(', ')}</sub>${failures.join('')}`;
+  return `**issue-mesh** ${stateText(reported, nameOf)}${leftOpenText(reported, defaultBranch)}\n\n<sub>${about.join(', ')}</sub>${failures.join('')}`;
+}
+
+function leftOpenText({ pull, base = null }: Reported, defaultBranch?: string): string {
+  if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
+  return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. GitHub closes an issue only for a merge into the default branch, so close this one when you are ready. Issues that it blocks do not wait for that.`;
 }
 
 function stateText({ task, pull }: Reported, nameOf: NameOf): string {

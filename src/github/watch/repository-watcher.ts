@@ -162,9 +162,10 @@ export class RepositoryWatcher {
     changes.done();
     comments.done();
     if (!(await this.#stopLost())) return this.checkAccess();
+    // This comes first, because a merge may free an issue.
+    await this.#follower.look(this.watch);
     const freed = this.#mesh.isFull() ? [] : await this.#blocked.freed(this.watch);
     for (const issue of freed) await this.#startFreed(issue);
-    await this.#follower.look(this.watch);
     return present;
   }
 
@@ -251,6 +252,8 @@ export class RepositoryWatcher {
       },
       isSolved: async (issue) => {
         const rounds = mesh.rounds(issueKey(name, issue));
+        // Nothing is left to stop. After a restart, this saves a query for each issue that was solved lately.
+        if (rounds.length > 0 && rounds.every(({ merged }) => merged !== undefined)) return true;
         const pulls = rounds.flatMap(({ pull }) => pull ?? []);
         return rounds.length > 0 && (await this.#client.isSolved(name, issue, pulls));
       },

@@ -60,6 +60,8 @@ export interface Round {
   readonly endedAt: WallMs | null;
   /** The pull request that it has opened. */
   readonly pull: number | null;
+  /** Into which branch that was merged. `named-base`: the task names one. Absent: it is not known to be merged. */
+  readonly merged?: 'default-branch' | 'named-base';
   /** Whether it begins only once other issues are closed. */
   readonly isBlocked?: boolean;
   /** Whether it ended with a question. */

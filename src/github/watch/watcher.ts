@@ -171,6 +171,8 @@ export class Watcher {
       let present = await this.#check(watched);
       if (watchKeyOf(present) === key && (isOurs || isAsked)) present = await watched.repository.look();
       await this.#renew(key, watched, present);
+      // The last request may have used up the quota. Another PC then takes over, and people are told.
+      this.#options.client?.requireQuota();
       this.#resume(key, watched);
     } catch (error) {
       this.#fail(key, watched, error);

@@ -30,6 +30,8 @@ export interface Home {
   readonly costs: string;
   /** What people have merged, closed, deleted or dismissed. */
   readonly pulls: string;
+  /** A cache of the open pull requests that need nothing. */
+  readonly restingPulls: string;
   /** Locked by one process at a time. */
   readonly store: string;
   readonly mirrors: string;
@@ -91,6 +93,7 @@ export function locateHome(env: Environment): Home {
     told: join(folder, 'notifications.json'),
     costs: join(folder, 'costs'),
     pulls: join(folder, 'pulls.json'),
+    restingPulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),

@@ -121,8 +121,8 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
   const issues = issuesOf(service);
   expect(issues.ownPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
   expect(issues.followUps('github:acme/widgets!12:')).toEqual([
-    { key, hasEnded: true, cancelledAt: null, commit, answered: [] },
-    { key: running.task.body.key, hasEnded: false, cancelledAt: null, commit: null, answered: [] },
+    { key, hasEnded: true, cancelledAt: null, commit, answered: [], threads: [] },
+    { key: running.task.body.key, hasEnded: false, cancelledAt: null, commit: null, answered: [], threads: [] },
   ]);
   await issues.cancelFollowUps('github:acme/widgets!12:', 'it was closed');
   expect(service.commands).toEqual([{ type: 'cancel', task: running.task.id, reason: 'it was closed' }]);

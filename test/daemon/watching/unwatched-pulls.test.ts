@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
+import { onFailure } from '../../../src/base/supervisor.ts';
 import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { tellUnwatched } from '../../../src/daemon/watching/unwatched-pulls.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
@@ -98,7 +99,9 @@ test('this PC asks again after an unexpected error', async () => {
   };
   const errors: unknown[] = [];
   await inVirtualTime(async (pass) => {
-    const watching = startWatching(world.context(setup.env()), service, noSpecialists, (level) => errors.push(level));
+    const unsubscribe = onFailure(({ name }) => errors.push(name));
+    onTestFinished(unsubscribe);
+    const watching = startWatching(world.context(setup.env()), service, noSpecialists, () => {});
     pass(1);
     await waitFor('the error', () => errors.length > 0);
     pass(2 * 60_000);

@@ -60,7 +60,11 @@ export class Bidder {
   readonly #interrupted = new Map<TaskId, { readonly attempt: number; readonly since: MonoMs }>();
   /** Tasks whose announcement has been answered. The same announcement can arrive several times. */
   readonly #answered = new Set<TaskId>();
-  readonly #noAccess = new Map<string, { readonly why: Cause; readonly until: WallMs }>();
+  /** `awaitsLogin`: it ends early once GitHub accepts this PC's token again. */
+  readonly #noAccess = new Map<
+    string,
+    { readonly why: Cause; readonly until: WallMs; readonly awaitsLogin: boolean }
+  >();
   /** Tasks that this peer takes although it cannot run their tests, because no other peer takes them. */
   readonly #untested = new Set<TaskId>();
   /** What commands have asked for here, if this peer does nothing else. */
@@ -256,14 +260,17 @@ export class Bidder {
     const why = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (why === undefined) return;
     const until = wallMs(step.wallMs + (isPassing(why) ? passingMs : noAccessMs));
-    this.#noAccess.set(repositoryText(body.repository), { why, until });
+    const awaitsLogin = why.code === 'token-rejected' && this.#config.noGitHub?.() != null;
+    this.#noAccess.set(repositoryText(body.repository), { why, until, awaitsLogin });
   }
 
   /** Removes obstacles whose time has passed. Returns true if waiting tasks should be checked again. */
   refresh(step: Step): boolean {
     const { wallMs, monoMs: now } = step;
     const hasFundsBack = this.#funds.refresh(step);
-    const opened = [...this.#noAccess].filter(([, { until }]) => until <= wallMs);
+    const opened = [...this.#noAccess].filter(
+      ([, { until, awaitsLogin }]) => until <= wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
+    );
     for (const [repository] of opened) this.#noAccess.delete(repository);
     const cannotTest = [...this.#noAccess.values()].some(({ why }) => why.code === 'cannot-test');
     const isDue = now - this.#refreshedAt >= (cannotTest ? this.#config.timing.stallMs : recheckMs);
