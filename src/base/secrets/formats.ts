@@ -2,10 +2,12 @@
 const formats: readonly RegExp[] = [
   // GitHub
   /\b(?:gh[oprsu]_|github_pat_)\w{10,}/,
-  // Anthropic, OpenAI and others like them, Stripe
-  /\bsk-(?:[a-z]+-[\w-]{16,}|[A-Za-z\d]{20,})|\b[rs]k_(?:live|test)_\w{16,}/,
-  // GitLab, npm, PyPI, Hugging Face, Slack, Google, AWS
-  /\b(?:glpat-|npm_|pypi-|hf_|xox[abeoprs]-|AIza)[\w-]{16,}|\b(?:AKIA|ASIA)[A-Z\d]{16}\b/,
+  // Anthropic, OpenAI, Stripe
+  /\bsk-(?:ant|proj)-[\w-]{16,}|\b[rs]k_(?:live|test)_\w{16,}/,
+  // Others like them, npm, PyPI, Hugging Face. Names begin like this too, but have no long run: `pypi-package-template`.
+  /\b(?:sk-|npm_|pypi-|hf_)[\w-]{0,60}?(?:[A-Za-z\d]{20}|[\da-f]{8}-[\da-f]{4}-)[\w-]*/,
+  // GitLab, Slack, Google, AWS
+  /\b(?:glpat-|xox[abeoprs]-|AIza)[\w-]{16,}|\b(?:AKIA|ASIA)[A-Z\d]{16}\b/,
   // A join code of a mesh
   /\bim\d-[\w-]{40,}/,
   // A private key, as far as it goes, also with its line ends written as `\n`
@@ -17,5 +19,8 @@ const anyFormat = new RegExp(formats.map(({ source }) => source).join('|'), 'g')
 /** The login in `https://user:password@host/`. */
 const login = /:\/\/[^/@\s:"'`]*:[^/@\s"'`]+@/g;
 
-export const withoutFormats = (text: string, mask: string): string =>
-  text.replaceAll(anyFormat, mask).replaceAll(login, `://${mask}@`);
+/** The same without the hosts of examples and tests, such as `postgres://app:app@localhost` or `@db:5432`. */
+const remoteLogin = new RegExp(String.raw`${login.source}(?=[\w-]+\.)(?!127\.|(?:[\w-]+\.)*example\.)`, 'g');
+
+export const withoutFormats = (text: string, mask: string, keepsExamples = false): string =>
+  text.replaceAll(anyFormat, mask).replaceAll(keepsExamples ? remoteLogin : login, `://${mask}@`);

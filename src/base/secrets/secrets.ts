@@ -9,6 +9,12 @@ const mostOfName = 200;
 /** In a file, a shorter part could be the fixed beginning that all tokens of a service have. */
 const leastPartInFile = 24;
 
+/** Fields that programs use to find something. A mask in one of them would name another repository, branch or file. */
+const identifiers = new Set([
+  ...['owner', 'repo', 'repository', 'fork', 'watch', 'branch', 'base', 'head', 'head_repo', 'ref'],
+  ...['key', 'keys', 'labels', 'model', 'url', 'baseUrl', 'keptIn'],
+]);
+
 /** The secrets that a process knows, each with the name of where it is from. They must not leave this PC. */
 export class Secrets {
   readonly #forms = new Map<string, readonly (readonly string[])[]>();
@@ -56,14 +62,21 @@ export class Secrets {
     return this.hideKnown(withoutFormats(text, mask));
   }
 
-  /** Does the same to every text in plain data. */
+  /** The same for what a person gives to an agent, which may need the logins in examples. */
+  hidePasted(text: string): string {
+    return this.hideKnown(withoutFormats(text, mask, true));
+  }
+
+  /** Does the same to the texts for people in plain data. Fields that name something stay as they are. */
   hideIn<Data>(data: Data, hide = (text: string): string => this.hide(text)): Data {
     const hidden = (value: unknown): unknown => {
       if (typeof value === 'string') return hide(value);
       if (Array.isArray(value)) return value.map(hidden);
       if (value === null || typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype)
         return value;
-      return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, hidden(one)]));
+      return Object.fromEntries(
+        Object.entries(value).map(([key, one]) => [key, identifiers.has(key) ? one : hidden(one)]),
+      );
     };
     return hidden(data) as Data;
   }

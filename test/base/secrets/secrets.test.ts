@@ -94,6 +94,9 @@ test('a word at the end of a secret is not hidden elsewhere', () => {
 test.each([
   `ghp_${'a1'.repeat(18)}`,
   `sk-ant-api03-${'b2'.repeat(20)}`,
+  `pypi-AgEIcHlwaS5vcmc${'d4'.repeat(30)}`,
+  `hf_${'eF'.repeat(17)}`,
+  `sk-or-v1-${'f6'.repeat(32)}`,
   `im1-${'c3'.repeat(40)}`,
   pem.trim(),
   pem.trim().replaceAll('\n', ' '),
@@ -104,12 +107,18 @@ test.each([
   expect(secrets.hideKnown(token)).toBe(token);
 });
 
-test.each(['sk_buff_head_init_class', 'sk-learn', 'https://example.org/a:b@c', 'ssh://git@host/x'])(
-  '%s is no token',
-  (text) => {
-    expect(new Secrets().hide(text)).toBe(text);
-  },
-);
+test.each([
+  'sk_buff_head_init_class',
+  'sk-learn',
+  'sk-learn-pipeline-examples-2024',
+  'acme/pypi-package-template',
+  'npm_config_registry_mirror',
+  'hf_transformers_examples',
+  'https://example.org/a:b@c',
+  'ssh://git@host/x',
+])('%s is no token', (text) => {
+  expect(new Secrets().hide(text)).toBe(text);
+});
 
 test('a renewed token is hidden, and the one before it too', () => {
   const secrets = new Secrets();
@@ -123,4 +132,9 @@ test('plain data is searched for texts', () => {
     a: ['***', 1, null],
     b: { c: 'x ***' },
   });
+});
+
+test('names stay as they are, even if a secret has the same text', () => {
+  const names = { owner: 'acme', repo: key, head: `peer/${key}`, base: key };
+  expect(knowing({ SOME_KEY: key }).hideIn({ ...names, title: key })).toEqual({ ...names, title: '***' });
 });
