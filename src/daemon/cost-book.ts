@@ -2,10 +2,11 @@ import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { z } from 'zod';
 import { messageOf } from '../base/exit.ts';
 import { parseAs } from '../base/parse-json.ts';
+import { every } from '../base/supervisor.ts';
 import { type CostRow, costRowSchema, dayText, endedCosts, fuller, runningCosts, summed } from '../facts/costs.ts';
 import { tasksJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
-import { readIfThere, writeAtomically } from '../peer/home/files.ts';
+import { readIfIntact, writeAtomically } from '../peer/home/files.ts';
 import type { PeerService } from '../peer/service.ts';
 import { defaultTiming } from '../protocol/timing.ts';
 import type { Tombstone } from '../protocol/tombstone.ts';
@@ -42,7 +43,7 @@ export async function openCostBook(
   service: Pick<PeerService, 'view'>,
   { path, log, now = Date.now }: Options,
 ): Promise<CostBook> {
-  let saved = (await readIfThere(path)) ?? '';
+  let saved = (await readIfIntact(path)) ?? '';
   let book = parsed(saved);
   const look = (): readonly CostRow[] => {
     const [tasks, nowMs] = [tasksJson(service.view()), now()];
@@ -53,19 +54,20 @@ export async function openCostBook(
     look();
     const text = packed(book);
     if (text === saved) return;
+    await writeAtomically(path, text);
     saved = text;
-    await writeAtomically(path, text).catch((error) => log('warn', 'costs', { reason: messageOf(error) }));
   };
-  const timer = setInterval(() => void save(), everyMs).unref();
-  await save();
+  const trySave = (): Promise<void> => save().catch((error) => log('warn', 'costs', { reason: messageOf(error) }));
+  const stop = every('saving the costs', everyMs, save);
+  await trySave();
   return {
     rows: () => {
       const running = look();
       return summed([...book.rows, ...missed(book, service.view().tombstones(), now()), ...running]);
     },
     [Symbol.asyncDispose]: async () => {
-      clearInterval(timer);
-      await save();
+      stop();
+      await trySave();
     },
   };
 }

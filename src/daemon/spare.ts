@@ -1,5 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { every } from '../base/supervisor.ts';
 import type { Store } from '../peer/store/store.ts';
 
 const everyMs = 3_600_000;
@@ -16,8 +17,5 @@ export async function returnSpare(store: Pick<Store, 'shrink'>): Promise<void> {
 }
 
 /** Returns a function that ends this. */
-export function returnSpareHourly(store: Pick<Store, 'shrink'>): () => void {
-  // If the disk is at fault, the next write says so.
-  const timer = setInterval(() => void returnSpare(store).catch(() => {}), everyMs);
-  return () => clearInterval(timer);
-}
+export const returnSpareHourly = (store: Pick<Store, 'shrink'>): (() => void) =>
+  every('returning spare memory', everyMs, () => returnSpare(store));

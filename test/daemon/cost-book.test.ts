@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
@@ -118,4 +118,12 @@ it('books a review on the PC and agent that made it', async () => {
   );
   await using book = await bookOf(service, 0);
   expect(book.rows()).toMatchObject([{ peer: beta, agent: 'codex', costUsd: 0.75 }, review]);
+});
+
+it('a write that has failed is repeated, although nothing has changed since', async () => {
+  await rm(folder, { recursive: true });
+  const book = await bookOf(new FakeService(ended('a', 0, 1.5)), 0);
+  await mkdir(folder);
+  await book[Symbol.asyncDispose]();
+  expect(await totalOn(1, new FakeService())).toBe(1.5);
 });

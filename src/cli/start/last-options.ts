@@ -3,7 +3,7 @@ import { quoted } from '../../base/console-text.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { StartFlags } from '../../daemon/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
-import { readIfThere, writeAtomically } from '../../peer/home/files.ts';
+import { readIfIntact, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 
 /** An option as it was typed: its flag, and its value if it takes one. */
@@ -48,7 +48,7 @@ const shown = (value: string): string => (/^[\w./:,@%+-]+$/.test(value) ? value 
 
 /** An older program may have kept options that this one does not know, and the other way round. They are left out. */
 async function readLast({ lastOptions }: Home, start: Command): Promise<readonly Typed[]> {
-  const read = parseJson((await readIfThere(lastOptions)) ?? '[]');
+  const read = parseJson((await readIfIntact(lastOptions)) ?? '[]');
   return (Array.isArray(read) ? read : []).filter((one): one is Typed => isTyped(one) && isValid(start, one));
 }
 

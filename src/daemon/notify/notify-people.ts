@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
+import { spawn } from '../../base/supervisor.ts';
 import { knownJson } from '../../peer/control/json.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -10,6 +11,9 @@ import { openTold } from './told.ts';
 
 /** Long enough for a PC to restart. */
 const waitingMs = 60_000;
+/** When a notice that could not be delivered is first sent again, and when it is given up. */
+const retryAfterMs = 30_000;
+const retryForMs = 10 * 60_000;
 
 /** Null: switched off. */
 export interface Channels {
@@ -26,6 +30,7 @@ interface Options {
   readonly log: Log;
   /** How long a task must have waited for a PC. */
   readonly waitingMs?: number;
+  readonly retryAfterMs?: number;
 }
 
 /** Tells people when a task needs them. Returns a function that stops it. */
@@ -48,7 +53,18 @@ export async function notifyPeople(
       own?.(notice, ending.signal),
     ]);
     if (noDesktop) log('debug', 'notify', { reason: `no notification on the desktop: ${noDesktop}` });
-    if (failure) log('warn', 'notify', { reason: `"notify" in config.json failed: ${failure}` });
+    if (!failure) return;
+    log('warn', 'notify', { reason: `"notify" in config.json failed: ${failure}` });
+    // A newer notice about the task replaces this one.
+    const again = async (): Promise<void> => {
+      const trouble = told.last(notice.task as TaskId) === notice.event ? await own?.(notice, ending.signal) : null;
+      if (trouble) throw new Error(trouble);
+    };
+    const retryUntil = AbortSignal.any([ending.signal, AbortSignal.timeout(retryForMs)]);
+    setTimeout(
+      () => retryUntil.aborted || spawn('"notify" in config.json', again, { retryUntil }),
+      options.retryAfterMs ?? retryAfterMs,
+    ).unref();
   };
 
   const consider = (id: TaskId, hasWaited = false): void => {
@@ -64,11 +80,13 @@ export async function notifyPeople(
       return;
     }
     told.note(id, notice.event);
-    last = last.then(() => tell(notice, body.submitter === service.self));
+    const sent = last.then(() => tell(notice, body.submitter === service.self));
+    spawn('sending a notification', () => sent);
+    last = sent.catch(() => {});
   };
   const afterWaiting = (id: TaskId): void => {
     waiting.delete(id);
-    consider(id, true);
+    spawn('sending a notification', () => consider(id, true));
   };
 
   const unsubscribe = service.subscribe((event) => {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { parseAs } from '../../base/parse-json.ts';
-import { readIfThere, writeAtomically } from '../../peer/home/files.ts';
+import { readIfIntact, writeAtomically } from '../../peer/home/files.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { type NoticeEvent, NoticeEvents } from './notice.ts';
@@ -17,7 +17,7 @@ const maxKept = 2_000;
  * this counts as the first start of this PC. Tasks that ended before that are not news.
  */
 export async function openTold(path: string, nowMs: number) {
-  const saved = parseAs(fileSchema, (await readIfThere(path)) ?? '');
+  const saved = parseAs(fileSchema, (await readIfIntact(path)) ?? '');
   const { since, told: before } = saved ?? { since: nowMs, told: {} };
   /** Newest last. */
   const told = new Map<string, NoticeEvent>(Object.entries(before));
@@ -27,7 +27,8 @@ export async function openTold(path: string, nowMs: number) {
       path,
       JSON.stringify({ since, told: Object.fromEntries(told) } satisfies z.infer<typeof fileSchema>),
     );
-  if (saved === null) await save();
+  // If that fails, the first notice tries again and logs why.
+  if (saved === null) await save().catch(() => {});
   return {
     save,
     last: (task: TaskId): NoticeEvent | null => told.get(task) ?? null,

@@ -139,6 +139,9 @@ export const accessFix = ({ uid }: Stats, folder: string): string =>
 
 export const readIfThere = async (path: string): Promise<string | null> => (await textIfThere(path))?.text ?? null;
 
+/** For a file that the peer can do without: null also if it is damaged or cannot be read. The next write replaces it. */
+export const readIfIntact = (path: string): Promise<string | null> => readIfThere(path).catch(() => null);
+
 /**
  * Reads a file that contains a key. First removes the access of other users, since the file may have been copied here
  * by hand. On file systems without permissions that has no effect, and the file is read anyway.

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 import { nameSchema } from '../../protocol/values/schemas.ts';
-import { readIfThere, writeAtomically } from './files.ts';
+import { readIfIntact, writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
 
 /** The last name given to this peer, or null if it never got one. */
 export async function keptName({ name }: Home): Promise<string | null> {
-  const [given, ofPc] = (await readIfThere(name))?.trim().split('\n') ?? [];
+  const [given, ofPc] = (await readIfIntact(name))?.trim().split('\n') ?? [];
   const parsed = nameSchema.safeParse(given?.trim());
   return parsed.success && (ofPc === undefined || ofPc === defaultName()) ? parsed.data : null;
 }

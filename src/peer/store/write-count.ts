@@ -1,4 +1,4 @@
-import { type FileHandle, open } from 'node:fs/promises';
+import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { createAtomically, readIfThere, writeAtomically } from '../home/files.ts';
 
 /**
@@ -18,7 +18,8 @@ export class WriteCount {
 
   /** Null if there is no count. */
   async read(): Promise<number | null> {
-    const text = await readIfThere(this.#path);
+    // Damage means that there is no count. An error of the system does not: the next start may be able to read it.
+    const text = await readFile(this.#path, 'latin1').catch(() => readIfThere(this.#path));
     return text !== null && /^\d+\n$/.test(text) ? Number(text) : null;
   }
 

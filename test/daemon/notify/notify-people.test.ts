@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { desktop, ownChannel } from '../../../src/daemon/notify/channels.ts';
+import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import { type Channels, notifyPeople } from '../../../src/daemon/notify/notify-people.ts';
 import { initialState } from '../../../src/protocol/state.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
@@ -159,4 +160,15 @@ it('a waiting task is reported only if it still waits after a while', async () =
   service.change(waits('still waiting'));
   await waitFor('the command to be told', () => told().length > 0);
   expect(told()).toEqual(['still waiting']);
+});
+
+it('a notice that could not be delivered is sent again', async () => {
+  const service = new FakeService(open('one'));
+  const sent: string[] = [];
+  const own = async ({ event }: Notice) => (sent.push(event) === 1 ? 'the phone is off' : null);
+  const options = { path: join(folder, 'notifications.json'), log: () => {}, retryAfterMs: 0 };
+  stops.push(await notifyPeople(service, { ...options, channels: { desktop: null, own } }));
+  service.change(failedNow('one'));
+  await waitFor('the second try', () => sent.length === 2);
+  expect(sent).toEqual(['failed', 'failed']);
 });

@@ -1,4 +1,5 @@
 import { Hono } from 'hono';
+import { bodyLimit } from 'hono/body-limit';
 import type { HttpAddress } from '../../home/address.ts';
 import { failure } from '../app.ts';
 import type { Fetch } from '../server.ts';
@@ -23,6 +24,8 @@ export interface HttpApi extends Listener {
 
 /** Strangers must not be able to use up the peer's open files with connections. */
 const maxConnections = 200;
+/** The form has one short field. The control API limits the bodies of all other routes. */
+const maxSignInBytes = 4 * 1024;
 
 /**
  * Listens for the HTTP API: the control API over TCP, for clients with the token.
@@ -32,6 +35,8 @@ export async function openHttpApi({ address, token, allowances = usualAllowances
   const { promise: control, resolve: serve } = Promise.withResolvers<Fetch>();
   const app = new Hono();
   app.use(noWebPages(address.host));
+  // Before the sign-in, which reads its body without a token.
+  app.use('/sign-in', bodyLimit({ maxSize: maxSignInBytes, onError: (c) => c.text('the form is too large', 413) }));
   const signIns = new SignIns(token);
   addPage(app, { signIns, control, strangers: allowances.withoutToken });
   app.use(onlyWithToken(token, allowances));

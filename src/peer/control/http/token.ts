@@ -1,6 +1,7 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { HomeError } from '../../home/errors.ts';
-import { createAtomically, readSecret } from '../../home/files.ts';
+import { createAtomically, readSecret, writeAtomically } from '../../home/files.ts';
 import type { Home } from '../../home/home.ts';
 
 const tokenVariable = 'PEER_API_TOKEN';
@@ -39,7 +40,11 @@ export function givenToken(env: Readonly<Record<string, string | undefined>>): s
 const isToken = (text: string): boolean => /^[!-~]{16,}$/.test(text);
 
 async function createIfMissing(path: string): Promise<void> {
-  if ((await readSecret(path)) === null) await createAtomically(path, `${randomBytes(32).toString('base64url')}\n`);
+  const token = `${randomBytes(32).toString('base64url')}\n`;
+  const found = await readFile(path, 'latin1').catch(() => null);
+  if (found === null) await createAtomically(path, token);
+  // A power cut can leave a file empty, or full of NUL bytes.
+  else if (/^\0*$/.test(found)) await writeAtomically(path, token);
 }
 
 /** Takes the same time for every wrong token, whatever its length. */

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { SignIns } from '../../../../src/peer/control/http/page/sign-in.ts';
+import { FakeService } from '../fake-service.ts';
+import { Served } from './served.ts';
 
 it('a link signs in once, and only for ten minutes', () => {
   const signIns = new SignIns('a secret token');
@@ -16,4 +18,13 @@ it('what a signed-in device keeps does not reveal the token, and ends with it', 
   expect(new SignIns('a secret token').isSignedIn(session)).toBe(true);
   expect(new SignIns('another token').isSignedIn(session)).toBe(false);
   expect(new SignIns('a secret token').isSignedIn(undefined)).toBe(false);
+});
+
+it.each([
+  ['with a length', (text: string) => text],
+  ['in chunks', (text: string) => new Blob([text]).stream()],
+])('the sign-in refuses a large form %s', async (_, bodyOf) => {
+  await using served = await Served.start(new FakeService());
+  const request = { method: 'POST', body: bodyOf('a'.repeat(10_000)), duplex: 'half' } as const;
+  expect((await fetch(`${served.url}/sign-in`, request)).status).toBe(413);
 });
