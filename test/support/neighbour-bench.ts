@@ -57,6 +57,8 @@ export class Bench implements NeighbourHost {
     this.relayedClosed += 1;
   }
 
+  ended(): void {}
+
   seek(): void {
     this.calls.push('seek');
   }

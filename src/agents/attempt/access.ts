@@ -1,4 +1,5 @@
-import { statSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { folderId } from '../../git/folder-id.ts';
 import type { Mirrors } from '../../git/mirror.ts';
@@ -58,7 +59,8 @@ export class Access {
     if (repository.type !== 'path') return null;
     const isHere = repository.host === this.#host || repository.folder === (folderId(repository.path) ?? '');
     if (!isHere) return { code: 'other-pc' };
-    return isFolder(repository.path) ? null : { code: 'no-folder', path: oneLine(repository.path, Limits.line - 1) };
+    if (!isFolder(repository.path)) return { code: 'no-folder', path: oneLine(repository.path, Limits.line - 1) };
+    return mayPushTo(repository.path) ? null : { code: 'git-read-only' };
   }
 
   #forgetOld(nowMs: number): void {
@@ -69,6 +71,16 @@ export class Access {
 function isFolder(path: string): boolean {
   try {
     return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+/** Two users of one PC may each run a peer. */
+function mayPushTo(folder: string): boolean {
+  try {
+    accessSync(existsSync(join(folder, '.git')) ? join(folder, '.git') : folder, constants.W_OK);
+    return true;
   } catch {
     return false;
   }

@@ -293,6 +293,7 @@ class Libp2pNetwork implements Network {
       openRoute: (peer) => openRoute(node, peer),
       closeRelayed: (peer) => closeRelayed(node, peer),
       seek: (peer) => this.dialer.want(peer),
+      ended: (peer) => this.dialer.ended(peer),
       hold: (peer, forMs) => this.dialer.hold(peer, forMs),
       abandon: (peer) => hangUp(node, peer),
       addresses: (peer) => this.dialer.addresses(peer),

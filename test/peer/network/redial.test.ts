@@ -42,6 +42,16 @@ describe('redial', () => {
     expect(Math.max(...rare)).toBeLessThanOrEqual(60_000 * 1.25);
   });
 
+  it('soon tries a peer whose process has ended only once a minute', async () => {
+    redial.learn('peer', ['address']);
+    redial.want('peer');
+    redial.ended('peer');
+    await vi.advanceTimersByTimeAsync(20_000);
+    const soon = dialled.length;
+    await vi.advanceTimersByTimeAsync(100_000);
+    expect(dialled.length - soon).toBeOneOf([1, 2]);
+  });
+
   it('tries a target that was missing for long at once when the network has changed, and often again', async () => {
     redial.learn('peer', ['address']);
     redial.want('peer');

@@ -146,6 +146,12 @@ export class Dialer {
     this.redial.want(peer);
   }
 
+  /** The process of the peer has ended. */
+  ended(peer: PeerId): void {
+    this.redial.ended(peer);
+    for (const [address, met] of this.metAt) if (met === peer) this.redial.ended(address);
+  }
+
   /** Does not dial the peer for this long, neither by its id nor at an address where it answered. */
   hold(peer: PeerId, forMs: number): void {
     this.redial.hold(peer, forMs);

@@ -11,6 +11,8 @@ const lastRetryMs = 3_000;
  * by now. It is tried rarely, until something shows that it may be back.
  */
 const patientMs = 2 * 60_000;
+/** A peer whose process has ended dials the others at its next start. This covers a restart. */
+const endedPatientMs = 15_000;
 const rareRetryMs = 60_000;
 /** Anybody on the local network can announce peers that do not exist. */
 const targetsKept = 500;
@@ -27,6 +29,8 @@ interface Entry {
   wanted: boolean;
   /** Since when it is wanted, as far as this peer knows. */
   wantedAt: number;
+  /** Its process has ended since it was last connected. */
+  hasEnded: boolean;
   dialling: boolean;
   heldUntil: number;
   timer: NodeJS.Timeout | null;
@@ -81,6 +85,12 @@ export class Redial {
     if (!entry.dialling && isSooner) this.schedule(entry, afterMs);
   }
 
+  /** The target has not merely become unreachable, so it is soon tried only rarely. */
+  ended(target: string): void {
+    const entry = this.entries.get(target);
+    if (entry?.wanted) entry.hasEnded = true;
+  }
+
   /** The network has changed, so missing targets may be reachable again. */
   wantMissing(): void {
     for (const { target, wanted, backoff } of this.entries.values())
@@ -92,6 +102,7 @@ export class Redial {
     const entry = this.entries.get(target);
     if (entry === undefined) return;
     entry.wanted = false;
+    entry.hasEnded = false;
     entry.backoff.reset();
     clearTimer(entry);
   }
@@ -129,6 +140,7 @@ export class Redial {
       confirmed: null,
       wanted: false,
       wantedAt: 0,
+      hasEnded: false,
       dialling: false,
       heldUntil: 0,
       timer: null,
@@ -160,9 +172,11 @@ export class Redial {
   }
 }
 
-function pauseMs({ backoff, wantedAt }: Entry): number {
+function pauseMs({ backoff, wantedAt, hasEnded }: Entry): number {
   const soonMs = backoff.nextMs();
-  return performance.now() - wantedAt < patientMs ? soonMs : (soonMs / lastRetryMs) * rareRetryMs;
+  return performance.now() - wantedAt < (hasEnded ? endedPatientMs : patientMs)
+    ? soonMs
+    : (soonMs / lastRetryMs) * rareRetryMs;
 }
 
 function clearTimer(entry: Entry): void {

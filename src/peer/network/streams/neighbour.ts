@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface';
+import { spawn } from '../../../base/supervisor.ts';
 import type { Standing } from '../../../protocol/mesh/member.ts';
 import { byText, type PeerId } from '../../../protocol/values/ids.ts';
 import { Backoff } from '../dialing/backoff.ts';
@@ -52,6 +53,8 @@ export interface NeighbourHost {
   closeRelayed(peer: PeerId): void;
   /** Dials until there is a connection. */
   seek(peer: PeerId): void;
+  /** Its process has ended. */
+  ended(peer: PeerId): void;
   /** Does not dial the peer for this long. */
   hold(peer: PeerId, forMs: number): void;
   /** Closes every connection, and dials again. */
@@ -149,8 +152,9 @@ export class Neighbour {
   /** The last direct connection has closed. If the link used it, the link ends by itself. */
   disconnected(hasEnded: Promise<boolean>): void {
     if (!this.stopped) this.host.seek(this.peer);
-    void hasEnded.then((ended) => {
-      this.hasEnded = ended;
+    spawn('checking a lost peer', async () => {
+      this.hasEnded = await hasEnded;
+      if (this.hasEnded) this.host.ended(this.peer);
     });
   }
 
