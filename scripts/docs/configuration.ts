@@ -52,7 +52,7 @@ const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
 
 const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   identity: 'The private key of this peer. Never use it on two PCs.',
-  mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password.',
+  mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password. `mesh-*.json` is the same for another `PEER_MESH_KEY`.',
   name: 'The last `--name` given to this PC. A name in `config.json` wins over it.',
   config: 'Your settings.',
   lastOptions: 'The options of the last `peer start`, for the next one. `config.json` wins over them.',
@@ -131,7 +131,7 @@ ${table(
 ${table(['', 'holds'], stateRows())}
 
 If the store is missing, damaged or incomplete, the peer may have forgotten votes. It then joins as a new peer, with the
-same name and in the same mesh. It cannot tell if you restored the whole folder from a backup. So before you start a
+same name and in the same mesh, unless you have used \`peer remove\`: then [invite it again](troubleshooting.md). It cannot tell if you restored the whole folder from a backup. So before you start a
 restored peer, delete its \`identity.key\`.
 `;
 }

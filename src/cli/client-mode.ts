@@ -12,7 +12,7 @@ import { loadConfig } from '../peer/home/config.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { createVerify, readIdentity, temporaryIdentity } from '../peer/home/identity.ts';
 import type { Mesh } from '../peer/home/join-code.ts';
-import { firstKeyOf } from '../peer/home/mesh.ts';
+import { firstKeyOf, keysOf } from '../peer/home/mesh.ts';
 import { defaultName, keptName } from '../peer/home/name.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
 import { type Restored, restore } from '../peer/restore.ts';
@@ -94,7 +94,7 @@ async function startClient(context: Context, mesh: Mesh): Promise<PeerService> {
     network: createLibp2pNetwork({
       privateKey: identity.privateKey,
       meshKey: mesh.key,
-      formerKeys: mesh.formerKeys ?? [],
+      formerKeys: keysOf(mesh).slice(1),
       firstKey: firstKeyOf(mesh),
       ...(own && { doorKey: own.privateKey }),
       // A client accepts no connections.

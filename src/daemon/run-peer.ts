@@ -95,7 +95,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   });
   const mesh =
     known ?? (isAlone ? newMesh() : await firstMesh(context, home, options.mdns, () => keepOptions(home, flags)));
-  const keeper = new MeshKeeper(home, mesh, log);
+  const keeper = new MeshKeeper(home, mesh);
   // The address of a webhook is often a secret.
   secrets.learnVariables({ notify: options.notify.own ?? undefined });
   const ended = Promise.withResolvers<boolean>();
@@ -131,7 +131,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   if (rollout !== null) open.defer(rollout.begin(service, () => stop(true)));
   const extend: Extras['extend'] = (app) => {
     gitHubRoutes(context.env)(app);
-    if (!isAlone) memberRoutes(service, keeper)(app);
+    if (!isAlone) memberRoutes(service, keeper, rollout)(app);
     if (rollout !== null) updateRoutes(service, rollout)(app);
     pageLinks(http)(app);
   };

@@ -11,7 +11,7 @@ import { CheckpointFolder } from '../peer/checkpoints/folder.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
 import type { Identity } from '../peer/home/identity.ts';
-import { firstKeyOf, marksOf } from '../peer/home/mesh.ts';
+import { firstKeyOf, keysOf, marksOf } from '../peer/home/mesh.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
 import type { Network } from '../peer/network/network.ts';
 import { soloNetwork } from '../peer/network/solo.ts';
@@ -123,7 +123,7 @@ const networkFor = ({ privateKey }: Identity, mesh: MeshKeeper['mesh'], options:
   createLibp2pNetwork({
     privateKey,
     meshKey: mesh.key,
-    formerKeys: mesh.formerKeys ?? [],
+    formerKeys: keysOf(mesh).slice(1),
     firstKey: firstKeyOf(mesh),
     names: { peer: options.name, mesh: mesh.name },
     ...(options.listen && { listen: options.listen }),

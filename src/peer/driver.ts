@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { secrets } from '../base/secrets/secrets.ts';
-import { persistentFailures, spawn } from '../base/supervisor.ts';
+import { spawn } from '../base/supervisor.ts';
 import type { LogPiece, NoLog } from '../protocol/agent.ts';
 import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
-import { type CommandId, monoMs, type Now, type PeerId, shortPeer, taskOfRun, wallMs } from '../protocol/values/ids.ts';
+import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
 import { type Allowance, Allowances } from './allowances.ts';
 import type { Copies } from './checkpoints/copies.ts';
 import { ControlError } from './control/errors.ts';
@@ -21,7 +21,7 @@ import { answerBytes, parseAnswer, parseRequest, requestBytes } from './network/
 import type { Files, Network, NetworkHandler, Topic } from './network/network.ts';
 import { NetworkFilter, type Refusal } from './network-filter.ts';
 import { Outbox } from './outbox.ts';
-import { clockProblems, type Problem } from './problems.ts';
+import { type Problem, problemsOf } from './problems.ts';
 import { isReview, type Reviews } from './reviews.ts';
 import type { LiveAgents, LogRequest, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
@@ -76,7 +76,8 @@ export class Driver implements PeerService {
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   #commands = 0;
   #stopping: Promise<void> | null = null;
-  #isLockedOut = false;
+  /** Whether the last member that has sent its list does not count this peer as one. */
+  #isRefused = false;
 
   constructor(parts: DriverParts) {
     this.#parts = parts;
@@ -142,24 +143,13 @@ export class Driver implements PeerService {
   }
 
   problems(): readonly Problem[] {
-    const view = this.view();
-    const names = new Map(view.names());
-    const nameOf = (peer: PeerId): string => names.get(peer) ?? shortPeer(peer);
-    return [
-      ...(this.#isLockedOut ? [{ type: 'locked-out', mesh: this.mesh } as const] : []),
-      ...this.#copyWatch.added(this.#parts.network.obstacles()),
-      ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
-      ...clockProblems(view.clocks()),
-      ...this.#allowances.slowed().map((peer) => ({ type: 'sends-too-much' as const, name: nameOf(peer) })),
-      ...view
-        .crowded()
-        .map((peer) => ({ type: 'too-many-open' as const, name: nameOf(peer), isHere: peer === this.self })),
-    ];
+    const obstacles = this.#copyWatch.added(this.#parts.network.obstacles());
+    return problemsOf(this, { isRefused: this.#isRefused, obstacles, slowed: this.#allowances.slowed() });
   }
 
   command(given: Command): Promise<Reply> {
     // People may paste a secret into a task, which all PCs see.
-    const command = secrets.hideIn(given, (text) => secrets.hideKnown(text));
+    const command = secrets.hideIn(given, (text) => secrets.hidePasted(text));
     this.#commands += 1;
     const id = `${this.#commands}` as CommandId;
     const reply = Promise.withResolvers<Reply>();
@@ -265,7 +255,7 @@ export class Driver implements PeerService {
   #onAnswer(from: PeerId, answer: Uint8Array): void {
     const said = parseAnswer(answer);
     if (said === null) return;
-    this.#isLockedOut = said.key === null;
+    this.#isRefused = said.key === null;
     this.#learn(from, said);
   }
 
@@ -310,6 +300,7 @@ export class Driver implements PeerService {
       this.#logs.onPiece(message);
       return null;
     }
+    if (message.type === 'members') this.#isRefused = message.key === null;
     if (message.type === 'advert') this.#parts.network.addPeer(message.advert.peer, message.advert.addresses);
     const received = this.#filter.opened(from, message);
     return received && { type: 'message', from, message: received };

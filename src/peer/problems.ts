@@ -1,6 +1,9 @@
 import { oneLine } from '../base/lines.ts';
+import { persistentFailures } from '../base/supervisor.ts';
+import { type PeerId, shortPeer } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
+import type { View } from './core/view.ts';
 import type { Obstacle } from './network/obstacles.ts';
 
 /** People do not set clocks to the second, and a few minutes make no difference. */
@@ -15,7 +18,7 @@ export type ClockProblem =
   /** There is no majority, so nobody can tell which clock is wrong. */
   | { readonly type: 'clocks-differ'; readonly names: readonly string[]; readonly byMs: number };
 
-/** The mesh has a new key, and this PC is not on the list of those that get it. */
+/** The mesh is closed, and this PC is not on its list. */
 interface LockedOut {
   readonly type: 'locked-out';
   readonly mesh: string;
@@ -37,6 +40,32 @@ interface Failing {
 
 /** Something a person must fix before the PCs can work together. */
 export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut | Failing;
+
+interface Signs {
+  readonly isRefused: boolean;
+  readonly obstacles: readonly Obstacle[];
+  /** The peers that send too much. */
+  readonly slowed: readonly PeerId[];
+}
+
+export function problemsOf(
+  peer: { readonly self: PeerId; readonly mesh: string; view(): View },
+  { isRefused, obstacles, slowed }: Signs,
+): readonly Problem[] {
+  const view = peer.view();
+  const names = new Map(view.names());
+  const nameOf = (id: PeerId): string => names.get(id) ?? shortPeer(id);
+  // After the loss of its store, a PC still has the key, but its new identity is not on the list.
+  const isUnlisted = !view.isOpen() && !view.members().some((one) => one.peer === peer.self);
+  return [
+    ...(isRefused || isUnlisted ? [{ type: 'locked-out', mesh: peer.mesh } as const] : []),
+    ...obstacles,
+    ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
+    ...clockProblems(view.clocks()),
+    ...slowed.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
+    ...view.crowded().map((id) => ({ type: 'too-many-open' as const, name: nameOf(id), isHere: id === peer.self })),
+  ];
+}
 
 /** The clocks that are wrong, judged by the peers that are up. */
 export function clockProblems(clocks: readonly PeerClock[]): readonly ClockProblem[] {
@@ -77,7 +106,7 @@ export function problemText(problem: Problem): string {
     case 'copied-identity':
       return `another PC (${problem.host}) runs with a copy of this peer's state folder: on the PC with the copy, stop the peer, remove identity.key from that folder, and start it again`;
     case 'locked-out':
-      return `the mesh ${problem.mesh} has a new key, and does not know this PC: run \`peer invite\` on one of its PCs and \`peer join\` here`;
+      return `the mesh ${problem.mesh} takes only invited PCs, and does not know this PC: run \`peer invite\` on one of its PCs, then \`peer join\` and \`peer restart\` here`;
     case 'keeps-failing':
       return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReason)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {

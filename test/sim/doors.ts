@@ -49,6 +49,11 @@ export class Doors {
     else if (said.key !== null) this.keepMesh(to, { key: said.key, members: said.members });
   }
 
+  copyMesh(from: Node, to: Node): void {
+    to.mesh = from.mesh;
+    for (const key of from.keys) to.keys.add(key);
+  }
+
   keepMesh(node: Node, mesh: MeshState): void {
     const isSame = textOfKey(node.mesh) === textOfKey(mesh);
     node.mesh = mesh;
@@ -65,3 +70,11 @@ export class Doors {
 
 /** The first version lets everybody in. */
 const lets = (host: Node, guest: Node): boolean => (host.core?.standing?.(guest.id) ?? 'member') === 'member';
+
+/** The beginning of the key, and each peer with the last entry about it: `07070707 +ada -bea`. */
+export function membersText({ key, members }: MeshState): string {
+  const last = new Map(
+    openedMembers(members).map(({ body }) => [body.peer, `${body.isMember ? '+' : '-'}${body.name}`]),
+  );
+  return [Buffer.from(key.key).toString('hex').slice(0, 8), ...[...last.values()].sort()].join(' ');
+}

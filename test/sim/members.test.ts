@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { run } from './run.ts';
 import { peerIdOf, World } from './world.ts';
 
 const names = ['ada', 'bea', 'cid', 'dan'];
@@ -92,4 +93,10 @@ it('a PC that was removed may come back by an invitation', () => {
   world.start('dan');
   world.runFor(10_000);
   expect(world.peers('cid')).toEqual(names);
+});
+
+it('no removed PC comes back, whatever people and thieves do while PCs are cut off', () => {
+  const options = { profile: 'members', peers: 0, tasks: 0, durationMs: 0 } as const;
+  const runs = Array.from({ length: 40 }, (_, index) => run({ ...options, seed: index + 1 }));
+  expect(runs.flatMap(({ seed, violations }) => violations.map(({ text }) => `${seed}: ${text}`))).toEqual([]);
 });

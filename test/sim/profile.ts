@@ -236,4 +236,4 @@ const hostile: Traits = {
   },
 };
 
-export const traitsOf: Readonly<Record<Profile, Traits>> = { calm, distant, rough, hostile };
+export const traitsOf: Readonly<Record<Exclude<Profile, 'members'>, Traits>> = { calm, distant, rough, hostile };

@@ -1,7 +1,10 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
-export const Profiles = ['calm', 'distant', 'rough', 'hostile'] as const;
-/** How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. */
+export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'members'] as const;
+/**
+ * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
+ * invitations, removals and cuts instead of tasks.
+ */
 export type Profile = (typeof Profiles)[number];
 
 /** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */

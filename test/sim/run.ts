@@ -9,6 +9,7 @@ import { Maintainers } from './forge/maintainers.ts';
 import { Wire } from './forge/wire.ts';
 import { Workers } from './forge/workers.ts';
 import { Holiday } from './holiday.ts';
+import { runMembership } from './membership-run.ts';
 import { Observers } from './observers.ts';
 import { People } from './people.ts';
 import { type Traits, traitsOf } from './profile.ts';
@@ -61,7 +62,7 @@ const nameOf = (index: number): string => firstNames[index] ?? `pc${index + 1}`;
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
-  return new Run(options).result();
+  return options.profile === 'members' ? runMembership(options) : new Run(options, traitsOf[options.profile]).result();
 }
 
 class Run {
@@ -83,10 +84,10 @@ class Run {
   /** How many messages the peers have sent to find each other, if traffic is measured. */
   #metAfter = 0;
 
-  constructor(options: RunOptions) {
+  constructor(options: RunOptions, traits: Traits) {
     this.#options = options;
     this.#random = new Random(options.seed).fork(options.profile);
-    this.#traits = traitsOf[options.profile];
+    this.#traits = traits;
     this.#observers = new Observers(
       peerIdOf,
       this.#traits.faults === null,

@@ -20,12 +20,12 @@ import type { BlobId, CommandId, Now, PeerId, RunId, TaskId, TaskKey } from '../
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import { ScriptedAgents, type VirtualAgents } from './agents.ts';
 import type { DiskImage } from './disk.ts';
+import { membersText } from './doors.ts';
 import { Driver, exitMs } from './driver.ts';
 import { heldBy } from './held.ts';
 import { type Conditions, type Cut, type CutKind, goodConditions, VirtualNetwork } from './network.ts';
 import { Node } from './node.ts';
 import type { Observer } from './observation.ts';
-import { openedMembers } from './opened.ts';
 import { today } from './programs.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
@@ -147,6 +147,11 @@ export class World implements Records {
   steal(name: string): boolean {
     this.#driver.doors.steal(this.#node(name));
     return this.#node(name).loot !== null;
+  }
+
+  /** `peer join`, or a copy of mesh.json. */
+  copyMesh(from: string, to: string): void {
+    this.#driver.doors.copyMesh(this.#node(from), this.#node(to));
   }
 
   /** A stolen PC tries to connect to all others. */
@@ -311,9 +316,7 @@ export class World implements Records {
 
   /** The members and the key in the peer's mesh.json, as text. */
   members(name: string): string {
-    const { key, members } = this.#node(name).mesh;
-    const listed = openedMembers(members).map(({ body }) => `${body.isMember ? '+' : '-'}${body.name}`);
-    return [Buffer.from(key.key).toString('hex').slice(0, 8), ...listed.sort()].join(' ');
+    return membersText(this.#node(name).mesh);
   }
 
   peers(name: string): readonly string[] {

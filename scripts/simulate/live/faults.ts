@@ -8,6 +8,7 @@ import type { Fleet, LivePeer } from './fleet.ts';
 const calmMs: Readonly<Record<Profile, number>> = {
   calm: Number.POSITIVE_INFINITY,
   distant: Number.POSITIVE_INFINITY,
+  members: Number.POSITIVE_INFINITY,
   rough: 8_000,
   hostile: 3_000,
 };

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { usageError } from '../../../src/base/exit.ts';
 import type { Command, PeerEvent } from '../../../src/peer/core/step/io.ts';
 import type { DurableRecord } from '../../../src/peer/core/step/stored.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
@@ -52,6 +53,7 @@ class LiveRun {
   constructor(options: RunOptions) {
     this.#options = options;
     this.#random = new Random(options.seed).fork(options.profile);
+    if (options.profile === 'members') throw usageError('the profile members needs --engine core');
     this.#traits = traitsOf[options.profile];
     this.#observers = new Observers((name) => this.#mesh.at(name).identity.peer);
     const { wire, maintainers } = this.#traits;

@@ -10,6 +10,9 @@ import { print } from '../output/print.ts';
 import type { Printed } from '../output/printed.ts';
 import { displayName } from '../values.ts';
 
+const updatesNote =
+  'members of the mesh can update the program on this PC; to refuse that, set "takeUpdates": false in config.json';
+
 export function addInit(program: Command, context: Context): void {
   program
     .command('init')
@@ -25,6 +28,7 @@ export function addInit(program: Command, context: Context): void {
       const mesh = await initMesh(home, { name });
       const text = `made the mesh ${nameText(mesh.name)}; \`peer invite\` prints the code for your other PCs`;
       print<'init'>(context, json, { mesh: mesh.name, peer }, text);
+      if (json !== true) context.err(updatesNote);
     });
 }
 
@@ -48,11 +52,16 @@ Examples:
   peer invite                            # while the peer runs
   peer invite --with-key --addresses
 
-Without a running peer, the code contains the key too. Such codes work until you
-remove a PC from the mesh.`,
+A code with the key works until you remove a PC from the mesh. Without a running
+peer, a program (--json, or a pipe) gets such a code too.`,
     )
     .action(async ({ withKey = false, addresses = false, json }: InviteFlags) => {
       const found = withKey ? null : await invitation(context);
+      if (found === null && !withKey && json !== true && context.isTerminal) {
+        const fix =
+          'run `peer start` and wait until it is ready, or print the lasting key with `peer invite --with-key`';
+        throw new CliError(ExitCodes.noPeer, `only a running peer can make a code that works once: ${fix}`);
+      }
       const { mesh, code, until } = found ?? (await codeWithKey(context, addresses));
       if (json === true) return context.show(JSON.stringify({ mesh, code, until } satisfies Printed['invite']));
       context.show(code);
@@ -119,6 +128,7 @@ code from them, leave it out, and paste it when asked.`,
       const joined = `joined the mesh ${name}; start the peer with \`peer start\``;
       const text = already ? `this PC is already in the mesh ${name}` : joined;
       print<'join'>(context, json, { mesh: mesh.name, already }, text);
+      if (json !== true && !already) context.err(updatesNote);
     });
 }
 

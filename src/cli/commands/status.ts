@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { nameText } from '../../base/console-text.ts';
+import { CliError, ExitCodes } from '../../base/exit.ts';
 import { isLoopback } from '../../peer/home/address.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -12,7 +13,10 @@ export function addStatus(program: Command, context: Context): void {
     .command('status')
     .description('show the peers of the mesh and its tasks: live on a terminal, otherwise one snapshot')
     .option('--json', 'one snapshot as JSON')
-    .option('--check', 'only check that the peer on this PC is running: exit code 0, or 4 if not')
+    .option(
+      '--check',
+      'only check that the peer on this PC is running: exit code 0; 4 if not; 1 if its mesh has locked it out',
+    )
     .addOption(new Option('--link', 'print a link to the same as a web page, for a phone').conflicts('check'))
     .addHelpText('after', '\nExamples:\n  peer status\n  peer status | cat\n  peer status --json | jq .peers')
     .action(async ({ json, check, link }: Flags) => {
@@ -45,7 +49,9 @@ async function showLink(context: Context, json?: boolean): Promise<void> {
 
 /** For scripts and containers. @throws ControlError `no-peer`, even if the peers of other PCs could be reached. */
 async function checkPeer(context: Context, json?: boolean): Promise<void> {
-  const { name } = await clientOf(context).peers();
+  const { name, problems } = await clientOf(context).peers();
+  const lockedOut = problems.find(({ type }) => type === 'locked-out');
+  if (lockedOut !== undefined) throw new CliError(ExitCodes.failed, lockedOut.text);
   print<'status --check'>(context, json, { running: true, name }, `${nameText(name)} is running`);
 }
 

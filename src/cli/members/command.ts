@@ -26,7 +26,7 @@ export function addRemove(program: Command, context: Context): void {
   program
     .command('remove')
     .description('shut a lost, stolen or sold PC out of the mesh, and change its key')
-    .argument('[pc]', 'its name, as `peer members` shows it')
+    .argument('[pc]', 'its name or id, as `peer members` shows it')
     .option('--codes', 'remove no PC, but make all join codes and copies of the key useless')
     .option('--json', 'as JSON')
     .addHelpText(

@@ -1,24 +1,23 @@
 import { nameText } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { spawn } from '../../base/supervisor.ts';
 import type { MeshState } from '../../peer/core/step/io.ts';
-import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Mesh } from '../../peer/home/join-code.ts';
-import { keepMesh, withMembers } from '../../peer/home/mesh.ts';
+import { keepMesh, keysOf, withMembers } from '../../peer/home/mesh.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 /** Keeps mesh.json up to date while the peer runs. */
 export class MeshKeeper {
   readonly #home: Home;
-  readonly #log: Log;
   #mesh: Mesh;
   #writing: Promise<void> = Promise.resolve();
-  #trouble: string | null = null;
+  #retries = new AbortController();
+  #removedBy: string | undefined;
 
-  constructor(home: Home, mesh: Mesh, log: Log) {
+  constructor(home: Home, mesh: Mesh) {
     this.#home = home;
-    this.#log = log;
     this.#mesh = mesh;
     this.#learn(mesh);
   }
@@ -30,13 +29,14 @@ export class MeshKeeper {
   keep({ key, members }: MeshState): void {
     this.#mesh = withMembers(this.#mesh, key, members);
     this.#learn(this.#mesh);
-    void this.#write();
+    this.#retries.abort();
+    this.#retries = new AbortController();
+    spawn('saving the members of the mesh', () => this.#write(), { retryUntil: this.#retries.signal });
   }
 
   /** Waits until the last change is on disk. Returns why it is not, or null. */
-  async whyNotSaved(): Promise<string | null> {
-    await this.#writing;
-    return this.#trouble;
+  whyNotSaved(): Promise<string | null> {
+    return this.#writing.then(() => null, messageOf);
   }
 
   /** A PC that was removed must not go on alone: the others do its work now. Returns a function that unsubscribes. */
@@ -50,10 +50,13 @@ export class MeshKeeper {
       unsubscribe();
       const by = own.by ?? 'another PC';
       const text = `${nameText(by)} has removed this PC from the mesh ${nameText(this.#mesh.name)}`;
-      void this.#write(by)
-        .then(() => service.stop())
-        .then(() => end(usageError(text)))
-        .catch(end);
+      this.#removedBy = by;
+      // If the file cannot be written, the others say it again after the next start.
+      spawn('leaving the mesh', () =>
+        this.#write()
+          .finally(() => service.stop())
+          .finally(() => end(usageError(text))),
+      );
     };
     const unsubscribe = service.subscribe((event) => {
       if (event.type === 'member-removed') look();
@@ -63,22 +66,13 @@ export class MeshKeeper {
     return unsubscribe;
   }
 
-  #write(removedBy?: string): Promise<void> {
-    const mesh = this.#mesh;
-    this.#writing = this.#writing.then(async () => {
-      try {
-        await keepMesh(this.#home, mesh, removedBy);
-        this.#trouble = null;
-      } catch (error) {
-        // If another member is on, it tells this peer again after its next start.
-        this.#trouble = messageOf(error);
-        this.#log('warn', 'mesh-not-saved', { reason: this.#trouble });
-      }
-    });
+  #write(): Promise<void> {
+    const write = (): Promise<void> => keepMesh(this.#home, this.#mesh, this.#removedBy);
+    this.#writing = this.#writing.then(write, write);
     return this.#writing;
   }
 
-  #learn({ key, formerKeys = [] }: Mesh): void {
-    for (const one of [key, ...formerKeys]) secrets.learn('the key of the mesh', one);
+  #learn(mesh: Mesh): void {
+    for (const one of keysOf(mesh)) secrets.learn('the key of the mesh', one);
   }
 }

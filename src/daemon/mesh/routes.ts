@@ -4,7 +4,8 @@ import { type Extras, failure } from '../../peer/control/app.ts';
 import type { MemberView } from '../../peer/core/step/io.ts';
 import { invitationCode } from '../../peer/network/door/invitation.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { byText, shortPeer } from '../../protocol/values/ids.ts';
+import { byText } from '../../protocol/values/ids.ts';
+import type { Rollout } from '../program/rollout.ts';
 import type { MeshKeeper } from './mesh-keeper.ts';
 
 export const membersPath = '/api/members';
@@ -44,6 +45,10 @@ export const removedSchema = z.object({
   members: z.array(z.object({ name: z.string(), by: z.string().nullable() })),
   /** Why this PC could not save the change. Null if it could. */
   unsaved: z.string().nullable(),
+  /** The repositories whose watch the removed PC has added or last changed. They are still watched. */
+  watches: z.array(z.string()).default([]),
+  /** The version that runs on this PC, if the removed PC has ordered it. */
+  program: z.string().nullable().default(null),
 });
 
 /** Returns a join code that works once and for 15 minutes. */
@@ -57,7 +62,7 @@ export function invite(service: PeerService): string {
 
 /** Only for this PC's own commands: a token of the HTTP API must not be enough to let others in. */
 export const memberRoutes =
-  (service: PeerService, keeper: MeshKeeper): Extras['extend'] =>
+  (service: PeerService, keeper: MeshKeeper, rollout: Pick<Rollout, 'orderedBy'> | null): Extras['extend'] =>
   (app) => {
     app.post(invitationsPath, (c) => {
       const code = invite(service);
@@ -76,7 +81,7 @@ export const memberRoutes =
         const fix = '`peer members` lists them, and `peer remove --codes` shuts out all others';
         return failure(c, 'not-found', `no PC of the mesh is called ${name}: ${fix}`);
       }
-      if (found.length > 1) return failure(c, 'ambiguous', severalText(name ?? '', found));
+      if (found.length > 1) return failure(c, 'ambiguous', severalText(name ?? '', found, service));
       const [one = null] = found;
       const key = randomBytes(32);
       const reply = await service.command({ type: 'remove-member', peer: one?.peer ?? null, key });
@@ -91,7 +96,9 @@ export const memberRoutes =
         .filter(({ isMember, peer }) => isMember && peer !== service.self)
         .map(({ name: other, by }) => ({ name: other, by: by === service.name ? null : by }));
       const removed = one?.name ?? null;
-      return c.json({ removed, outdated, members, unsaved } satisfies z.infer<typeof removedSchema>);
+      const watches = one === null ? [] : service.view().watchesBy(one.peer);
+      const program = one && (rollout?.orderedBy(one.peer) ?? null);
+      return c.json({ removed, outdated, members, unsaved, watches, program } satisfies z.infer<typeof removedSchema>);
     });
   };
 
@@ -102,14 +109,19 @@ const membersCalled = (name: string, service: PeerService): readonly MemberView[
     .members()
     .filter((one) => one.isMember && (one.name === name || (name.length >= 6 && one.peer.endsWith(name))));
 
-const severalText = (name: string, found: readonly MemberView[]): string =>
-  `several PCs are called ${name}: name one by its id, ${found.map(({ peer }) => shortPeer(peer)).join(' or ')}`;
+function severalText(name: string, found: readonly MemberView[], service: PeerService): string {
+  const same = membersJson(service).members.filter(({ peer }) => found.some((one) => one.peer === peer));
+  const ids = same.map(({ peer, state }) => `${peer.slice(-8)} (${state === 'here' ? 'this PC' : state})`);
+  return `several PCs are called ${name}: name one by its id, ${ids.join(' or ')}`;
+}
 
 function membersJson(service: PeerService): MembersJson {
   const view = service.view();
   const here = new Set(view.peers().map(({ advert }) => advert.peer));
   const members = view.members().map(({ peer, name, isMember, by, at }) => ({
-    ...{ peer, name, by },
+    peer,
+    name,
+    by,
     state: stateOf(isMember, peer === service.self, here.has(peer)),
     at: at === null ? null : new Date(at).toISOString(),
   }));

@@ -6,6 +6,7 @@ import type { Tombstone } from '../../protocol/tombstone.ts';
 import { dayOf } from '../../protocol/values/days.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
+import type { WatchKey } from '../../protocol/watch.ts';
 import type { Machines } from './machines.ts';
 import type {
   LostPeerView,
@@ -66,9 +67,10 @@ export class CoreView {
     return { here, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
   }
 
-  /** The version of this peer and of each other one that was there in the last 30 days, by id. */
+  /** The version of this peer and of each other member that was there in the last 30 days, by id. */
   versions(): readonly (readonly [peer: PeerId, version: string])[] {
-    return this.#machines.membership.versions(this.#now.wallMs);
+    const { membership, members } = this.#machines;
+    return membership.versions(this.#now.wallMs).filter(([peer]) => members.standing(peer) === 'member');
   }
 
   /** The names of this peer and of all others ever met, by id: people refer to a PC by name even when it is off. */
@@ -101,6 +103,13 @@ export class CoreView {
   /** The watched repositories, sorted by key, and who polls them. */
   watches(): readonly WatchView[] {
     return this.#machines.pollers.views();
+  }
+
+  /** The watches that this peer has added or last changed. */
+  watchesBy(peer: PeerId): WatchKey[] {
+    return [...this.#machines.watches.entries.values()].flatMap(({ key, edit, watch }) =>
+      watch !== null && edit.by === peer ? [key] : [],
+    );
   }
 
   /** Sorted by creation, newest last. */

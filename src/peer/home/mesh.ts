@@ -1,7 +1,10 @@
 import { createHash, createHmac, randomBytes } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { z } from 'zod';
-import type { MeshKey, SignedMember } from '../../protocol/mesh/member.ts';
+import { type MeshKey, openMember, type SignedMember } from '../../protocol/mesh/member.ts';
 import { editSchema } from '../../protocol/values/edits.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
 import { HomeError } from './errors.ts';
 import { createAtomically, readSecret, writeAtomically } from './files.ts';
@@ -26,7 +29,7 @@ const meshFileSchema = z.object({
 });
 type MeshFile = z.infer<typeof meshFileSchema>;
 
-/** Who was off while the key changed more often than this has to be invited again. */
+/** Besides the first one. */
 const formerKeysKept = 20;
 
 /** These texts do not quote the value, because it may be the key. */
@@ -49,18 +52,35 @@ const meshFile: JsonFile<MeshFile> = {
 };
 
 /**
- * This home's mesh, from `PEER_MESH_KEY` or else from mesh.json. Null if neither is set.
+ * This home's mesh, from `PEER_MESH_KEY` or else from mesh.json. Null if neither is set. A removal on this PC applies
+ * under every key that the variable names.
  * @throws HomeError `bad-mesh-key`, `bad-mesh`, `not-a-member`.
  */
 export async function loadMesh(home: Home, env: Readonly<Record<string, string | undefined>>): Promise<Mesh | null> {
   const given = env.PEER_MESH_KEY ? parseKeyVariable(env.PEER_MESH_KEY) : null;
-  const file = await readFile(home);
-  const kept = file && meshOf(file);
-  const isKept = (key: Uint8Array): boolean => kept !== null && keysOf(kept).some((one) => sameKey(one, key));
-  if (given !== null && !isKept(given)) return newMeshWith(given);
-  if (file?.removedBy === undefined) return kept;
-  const message = `${file.removedBy} has removed this PC from the mesh ${file.name}: to come back, run \`peer invite\` there and \`peer join\` here`;
-  throw new HomeError('not-a-member', home.mesh, message);
+  const main = await readFile(home.mesh);
+  const files = [...(main === null ? [] : [main]), ...(await otherFiles(home))];
+  const file = given === null ? main : files.find((one) => keysOf(meshOf(one)).some((key) => sameKey(key, given)));
+  if (file?.removedBy !== undefined) {
+    const message = `${file.removedBy} has removed this PC from the mesh ${file.name}: to come back, run \`peer invite\` there and \`peer join\` here`;
+    throw new HomeError('not-a-member', home.mesh, message);
+  }
+  const mesh = file ? meshOf(file) : given && newMeshWith(given);
+  const removals = files.flatMap((one) => (one === file || one.removedBy !== undefined ? [] : removalsIn(meshOf(one))));
+  return mesh === null || removals.length === 0 ? mesh : { ...mesh, members: [...(mesh.members ?? []), ...removals] };
+}
+
+/** The entries that remove a PC which was not invited again. The last entry about a PC decides. */
+function removalsIn({ members = [] }: Mesh): readonly SignedMember[] {
+  const opened = members.flatMap((one) => openMember(one, () => true, wallMs(Date.now())) ?? []);
+  const last = new Map(opened.map((one) => [one.body.peer, one]));
+  return [...last.values()].flatMap(({ body, signed }) => (body.isMember ? [] : [signed]));
+}
+
+/** The meshes that `PEER_MESH_KEY` has named while mesh.json had another one. */
+async function otherFiles({ folder }: Home): Promise<readonly MeshFile[]> {
+  const names = (await readdir(folder).catch(() => [])).filter((name) => /^mesh-[0-9a-f]{16}\.json$/.test(name));
+  return (await Promise.all(names.toSorted().map((name) => readFile(join(folder, name))))).flatMap((one) => one ?? []);
 }
 
 const newMeshWith = (given: Uint8Array): Mesh => ({
@@ -89,7 +109,7 @@ export async function initMesh(home: Home, options: { readonly name?: string | u
   if (!name.success) throw new HomeError('bad-mesh', 'name', 'a mesh name has 1 to 100 characters: choose another');
   const mesh = newMesh(name.data);
   if (await createAtomically(home.mesh, textOf(mesh))) return mesh;
-  const kept = await readFile(home);
+  const kept = await readFile(home.mesh);
   if (kept?.removedBy !== undefined) {
     await writeAtomically(home.mesh, textOf(mesh));
     return mesh;
@@ -104,7 +124,7 @@ export async function initMesh(home: Home, options: { readonly name?: string | u
  */
 export async function joinMesh(home: Home, invited: Mesh): Promise<{ readonly mesh: Mesh; readonly already: boolean }> {
   if (await createAtomically(home.mesh, textOf(invited))) return { mesh: invited, already: false };
-  const file = await readFile(home);
+  const file = await readFile(home.mesh);
   if (file === null) return joinMesh(home, invited);
   const kept = meshOf(file);
   if (file.removedBy !== undefined) {
@@ -130,23 +150,27 @@ export function withMembers(mesh: Mesh, { key, change }: MeshKey, members: reado
 }
 
 /**
- * Leaves the file of another mesh alone: `PEER_MESH_KEY` may name one for a while. `removedBy`: this PC does not belong to
- * it any more.
+ * Leaves the file of another mesh alone, and writes one beside it: `PEER_MESH_KEY` may name a mesh for a while.
+ * `removedBy`: this PC does not belong to it any more.
  */
 export async function keepMesh(home: Home, mesh: Mesh, removedBy?: string): Promise<void> {
-  const file = await readFile(home);
-  if (file === null || isSame(meshOf(file), mesh)) await writeAtomically(home.mesh, textOf(mesh, removedBy));
+  const file = await readFile(home.mesh);
+  const beside = join(home.folder, `mesh-${meshId(firstKeyOf(mesh))}.json`);
+  await writeAtomically(file === null || isSame(meshOf(file), mesh) ? home.mesh : beside, textOf(mesh, removedBy));
 }
 
-const keysOf = ({ key, formerKeys = [] }: Mesh): readonly Uint8Array[] => [key, ...formerKeys];
+/** The current key, then earlier ones. Every PC of the mesh knows the last one, however long it was away. */
+export function keysOf({ key, formerKeys = [], firstKey = key }: Mesh): readonly Uint8Array[] {
+  return [...[key, ...formerKeys].filter((one) => !sameKey(one, firstKey)), firstKey];
+}
 
 /** A short identifier that does not reveal the key, for display and to tell meshes apart. */
 export const meshId = (key: Uint8Array): string =>
   createHash('sha256').update('issue-mesh mesh id\n').update(key).digest('hex').slice(0, 16);
 
-async function readFile(home: Home): Promise<MeshFile | null> {
-  const text = await readSecret(home.mesh);
-  return text === null ? null : parseJsonFile(home.mesh, text, meshFile);
+async function readFile(path: string): Promise<MeshFile | null> {
+  const text = await readSecret(path);
+  return text === null ? null : parseJsonFile(path, text, meshFile);
 }
 
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'));

@@ -9,7 +9,7 @@ import { nameSchema } from '../values/schemas.ts';
 
 const signatureSchema = bytesSchema.refine((bytes) => bytes.length === 64, 'not an Ed25519 signature');
 
-/** The last word about one peer: it belongs to the mesh, or it was removed from it. */
+/** An admission of one peer to the mesh, or its removal. */
 const memberSchema = extensible({
   peer: peerIdSchema,
   name: nameSchema,
@@ -17,6 +17,8 @@ const memberSchema = extensible({
   edit: editSchema,
   /** When `edit.by` said so. */
   at: wallMsSchema,
+  /** Of an admission: short hashes of the removals of this peer that its author knew. Older versions leave it out. */
+  overrides: z.array(z.string().max(12)).max(Limits.overrides).readonly().optional(),
 });
 export type MemberBody = Readonly<z.infer<typeof memberSchema>>;
 

@@ -59,6 +59,8 @@ export const Limits = {
   /** One entry of the list of members, and how many it has, with those that were removed. */
   member: 1_000,
   members: 500,
+  /** How many removals one admission overrides. Their hashes fit into `unknownFields`. */
+  overrides: 16,
   /** The size of a checkpoint: a bundle with the commits that the base lacks, and the agent's session. */
   checkpoint: 64 * 1024 * 1024,
   /** The same for finished work that waits to be published. Losing it would cost another run of the agent. */

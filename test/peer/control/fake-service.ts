@@ -149,6 +149,8 @@ export class FakeService implements PeerService, View {
     return { members: [], key: null };
   }
 
+  watchesBy = () => [];
+
   invite(): void {}
 
   versions(): readonly (readonly [PeerId, string])[] {

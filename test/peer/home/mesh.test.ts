@@ -2,9 +2,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Home, openHome } from '../../../src/peer/home/home.ts';
+import { temporaryIdentity } from '../../../src/peer/home/identity.ts';
 import { inviteCode, meshIn, readJoinCode } from '../../../src/peer/home/join-code.ts';
-import { initMesh, loadMesh, meshId } from '../../../src/peer/home/mesh.ts';
+import { initMesh, keepMesh, keysOf, loadMesh, meshId, withMembers } from '../../../src/peer/home/mesh.ts';
 import { join as joinWith } from '../../../src/peer/join.ts';
+import { signKey, signMember } from '../../../src/protocol/mesh/member.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { modeOf, useTemporaryHome } from './temporary.ts';
 
 const joinByCode = (home: Home, code: string) => joinWith(home, code, 'pc');
@@ -118,6 +121,33 @@ describe('PEER_MESH_KEY', () => {
   test('uses the name in mesh.json if the key is the same', async () => {
     const { key: kept } = await initMesh(temporary.home, { name: 'cellar' });
     expect((await loadMesh(temporary.home, { PEER_MESH_KEY: hex(kept) }))?.name).toBe('cellar');
+  });
+
+  /** Starts with this key, removes a PC, and changes the key so many times. Returns the removal. */
+  async function removeUnder(given: string, changes: number) {
+    const [{ peer: by, sign }, { peer }] = [await temporaryIdentity(), await temporaryIdentity()];
+    const { signed } = signMember({ peer, name: 'lost', isMember: false, edit: { count: 1, by }, at: wallMs(1) }, sign);
+    let mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: given });
+    for (let count = 1; mesh !== null && count <= changes; count += 1)
+      mesh = withMembers(mesh, signKey(Buffer.alloc(32, count), { count, by }, sign), [signed]);
+    if (mesh !== null) await keepMesh(temporary.home, mesh);
+    return hex(signed.bytes);
+  }
+
+  test('does not open the mesh again, however often its key has changed', async () => {
+    await removeUnder(key, 30);
+    const mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: key });
+    expect(mesh?.change?.edit.count).toBe(30);
+    expect(mesh && hex(keysOf(mesh).at(-1))).toBe(key);
+  });
+
+  test('undoes no removal, whatever key it names at the next start', async () => {
+    const other = 'cd'.repeat(32);
+    const removals = [await removeUnder(key, 1), await removeUnder(other, 1)];
+    for (const given of [key, other, 'ef'.repeat(32), '']) {
+      const mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: given });
+      expect(mesh?.members?.map(({ bytes }) => hex(bytes)).toSorted()).toEqual(removals.toSorted());
+    }
   });
 
   test('is ignored if empty', async () => {

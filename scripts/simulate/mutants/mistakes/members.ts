@@ -1,5 +1,7 @@
 import type { Mutant } from '../mutant.ts';
 
+const list = 'src/peer/core/mesh/member-list.ts';
+
 /** Mistakes about who belongs to the mesh. */
 export const memberMutants: readonly Mutant[] = [
   {
@@ -28,6 +30,33 @@ export const memberMutants: readonly Mutant[] = [
         file: 'src/peer/core/mesh/members.ts',
         find: 'if (digest === undefined || digest === this.digest ||',
         replace: 'if (digest !== null ||',
+      },
+    ],
+  },
+  {
+    id: 'later-word-wins',
+    mistake: 'M1: an admission with a higher number overrides a removal that its author did not know',
+    breaks: ['I21'],
+    profile: 'members',
+    edits: [{ file: list, find: 'body.overrides?.includes(shortHashOf(removal)) ?? ', replace: '' }],
+  },
+  {
+    id: 'any-author-trusted',
+    mistake: 'M2: a peer accepts whom a removed or unknown PC has admitted',
+    breaks: ['I21'],
+    profile: 'members',
+    edits: [{ file: list, find: 'if (!isTrusted(one.body.edit.by)) continue;', replace: '' }],
+  },
+  {
+    id: 'late-removal-voids',
+    mistake: 'M3: a removal is void if its author is removed at any time, even later',
+    breaks: ['I21'],
+    profile: 'members',
+    edits: [
+      {
+        file: list,
+        find: 'if (outAt.get(side)?.has(edit.by)) {',
+        replace: 'if (other.members.get(edit.by)?.body.isMember === false) {',
       },
     ],
   },

@@ -10,8 +10,13 @@ import type { Edit } from '../../../protocol/values/edits.ts';
 import type { CommandId, PeerId, WallMs } from '../../../protocol/values/ids.ts';
 import type { CoreConfig, MembersMessage, MemberView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import { digestOf, merged, type Roll } from './member-list.ts';
+import { digestOf, listOf, type MemberList, merged, removalsOf } from './member-list.ts';
 import type { Membership } from './membership.ts';
+
+interface Named {
+  readonly peer: PeerId;
+  readonly name: string;
+}
 
 const firstKey: MeshKey = { key: new Uint8Array(32), change: null };
 
@@ -19,7 +24,7 @@ const firstKey: MeshKey = { key: new Uint8Array(32), change: null };
  * Who belongs to the mesh, and its key.
  *
  * With its first key, a mesh is open: whoever has the key belongs to it. The first removal closes it: it lists everybody
- * who is known, and changes the key. From then on, a key alone opens nothing.
+ * whom this PC has met, and changes the key. From then on, a key alone opens nothing.
  *
  * The list and the key travel together, only over the links between members, and never by gossip. A PC that was off gets
  * them at the door: see `src/peer/network/door/`.
@@ -27,7 +32,7 @@ const firstKey: MeshKey = { key: new Uint8Array(32), change: null };
 export class Members {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
-  #roll: Roll;
+  #list: MemberList;
   /** Computed when needed. Null after a change. */
   #digest: string | null = null;
 
@@ -35,27 +40,27 @@ export class Members {
     this.#config = config;
     this.#membership = membership;
     const { key, members } = config.mesh ?? { key: firstKey, members: [] };
-    this.#roll = { key, members: listOf(members) };
+    this.#list = listOf(key, members);
   }
 
   get digest(): string {
-    this.#digest ??= digestOf(this.#roll);
+    this.#digest ??= digestOf(this.#list);
     return this.#digest;
   }
 
   get isClosed(): boolean {
-    return this.#roll.key.change !== null;
+    return this.#list.key.change !== null;
   }
 
   standing(peer: PeerId): Standing {
-    const entry = this.#roll.members.get(peer)?.body;
+    const entry = this.#list.members.get(peer)?.body;
     if (entry !== undefined) return entry.isMember ? 'member' : 'removed';
     return this.isClosed && peer !== this.#config.self ? 'unknown' : 'member';
   }
 
   /** Everybody on the list, and in an open mesh also everybody else who was met in the last year. Unsorted. */
   views(now: WallMs): readonly MemberView[] {
-    const listed = [...this.#roll.members.values()].map(({ body: { peer, name, isMember, edit, at } }) => ({
+    const listed = [...this.#list.members.values()].map(({ body: { peer, name, isMember, edit, at } }) => ({
       // A PC may have another name by now.
       ...{ peer, name: this.#membership.givenName(peer) ?? name, isMember, at },
       by: this.#membership.nameOf(edit.by),
@@ -65,16 +70,17 @@ export class Members {
 
   /** What this peer may know: only a member gets the key. A removed one learns who has removed it. */
   forPeer(peer: PeerId): Pick<MembersMessage, 'members' | 'key'> {
-    const { key, members } = this.#roll;
-    if (this.standing(peer) === 'member') return { members: signed(members.values()), key };
+    const { key, members } = this.#list;
+    if (this.standing(peer) === 'member') return { members: signed(this.#list), key };
     const entry = members.get(peer);
     return { members: entry === undefined ? [] : [entry.signed], key: null };
   }
 
-  admit(id: CommandId, { peer, name }: { readonly peer: PeerId; readonly name: string }, step: Step): void {
+  admit(id: CommandId, { peer, name }: Named, step: Step): void {
     // It may ask again, if it did not get the answer.
-    if (this.#roll.members.get(peer)?.body.isMember !== true) {
-      this.#change(this.#with([{ peer, name }], this.#roll, step), step);
+    if (this.#list.members.get(peer)?.body.isMember !== true) {
+      const { key, entries } = this.#list;
+      this.#change(listOf(key, [...entries, this.#entry({ peer, name }, true, step)]), step);
       step.emit({ type: 'member-added', peer, name });
     }
     step.reply(id, { type: 'admitted' });
@@ -86,9 +92,10 @@ export class Members {
     const gone = this.views(step.wallMs).find((one) => one.peer === peer);
     if (peer !== null && gone === undefined) return step.reply(id, { type: 'unknown-member' });
     const outdated = this.#outdated().filter((one) => one !== peer);
-    const members = new Map(this.#with(this.#unlisted(step.wallMs), this.#roll, step).members);
-    if (gone !== undefined) members.set(gone.peer, this.#entry({ ...gone, isMember: false }, step));
-    this.#change({ key: signKey(key, this.#nextEdit(), this.#config.sign), members }, step);
+    const met = this.#unlisted(step.wallMs).filter((one) => one.peer !== peer);
+    const entries = [...this.#list.entries, ...met.map((one) => this.#entry(one, true, step))];
+    if (gone !== undefined) entries.push(this.#entry(gone, false, step));
+    this.#change(listOf(signKey(key, this.#nextEdit(), this.#config.sign), entries), step);
     step.reply(id, { type: 'member-removed', outdated });
   }
 
@@ -106,40 +113,34 @@ export class Members {
   ): void {
     if (this.standing(from) !== 'member') return;
     if (key === null) return this.#onShutOut(members, step);
-    const theirs = { key, members: listOf(members) };
-    const met = this.#unlisted(step.wallMs);
-    const both = merged(this.#roll, theirs);
-    const isClosing = !this.isClosed && both.key.change !== null;
-    // Whoever has closed the mesh may not have met everybody.
-    const left = isClosing ? met.filter(({ peer }) => !both.members.has(peer)) : [];
-    this.#change(left.length === 0 ? both : this.#with(left, both, step), step);
+    const theirs = listOf(key, members);
+    this.#change(merged(this.#list, theirs), step);
     const isMore = digestOf(theirs) !== this.digest;
     if (reply && isMore && this.standing(from) === 'member')
       step.send(from, { type: 'members', ...this.forPeer(from), reply: false });
   }
 
-  /** Another peer has removed this one. */
+  /** Another peer says that this one was removed. It may not know of a later invitation, or may have followed a thief. */
   #onShutOut(members: readonly Member[], step: Step): void {
-    const own = members.find(({ body }) => body.peer === this.#config.self && !body.isMember);
-    if (own === undefined || this.standing(this.#config.self) === 'removed') return;
-    this.#change({ ...this.#roll, members: new Map(this.#roll.members).set(own.body.peer, own) }, step);
+    const own = members.filter(({ body }) => body.peer === this.#config.self && !body.isMember);
+    if (own.length > 0) this.#change(merged(this.#list, listOf(firstKey, own)), step);
   }
 
-  #change(roll: Roll, step: Step): void {
-    const before = this.#roll;
-    if (roll === before) return;
-    this.#roll = roll;
+  #change(list: MemberList, step: Step): void {
+    const before = this.#list;
+    if (list === before) return;
+    this.#list = list;
     this.#digest = null;
     // Each member passes news on, because the one that made them may not be linked to all.
     for (const peer of this.#membership.neighbours())
       step.send(peer, { type: 'members', ...this.forPeer(peer), reply: false });
-    step.keepMesh({ key: roll.key, members: signed(roll.members.values()) });
-    for (const { body } of roll.members.values()) {
+    step.keepMesh({ key: list.key, members: signed(list) });
+    for (const { body } of list.members.values()) {
       if (body.isMember || before.members.get(body.peer)?.body.isMember === false) continue;
       const { peer, name, edit } = body;
       step.emit({ type: 'member-removed', peer, name, by: this.#membership.nameOf(edit.by) });
     }
-    this.#dismissOthers(roll.key !== before.key, step);
+    this.#dismissOthers(list.key !== before.key, step);
   }
 
   /**
@@ -149,7 +150,10 @@ export class Members {
   #dismissOthers(isNewKey: boolean, step: Step): void {
     const clients = this.#membership.clients();
     const lost = isNewKey ? [...this.#outdated(), ...clients] : [];
-    const out = [...this.#membership.neighbours(), ...clients].filter((peer) => this.standing(peer) === 'removed');
+    const out = [
+      ...this.#membership.neighbours().filter((peer) => this.standing(peer) !== 'member'),
+      ...clients.filter((peer) => this.standing(peer) === 'removed'),
+    ];
     for (const peer of new Set([...out, ...lost])) step.dismiss(peer);
   }
 
@@ -158,33 +162,21 @@ export class Members {
     return this.#membership.neighbours().filter((peer) => !this.#membership.takeNotes([peer]));
   }
 
-  /** The roll with these new members. */
-  #with(added: readonly { readonly peer: PeerId; readonly name: string }[], roll: Roll, step: Step): Roll {
-    const entries = added.map((one) => this.#entry({ ...one, isMember: true }, step, roll));
-    return { key: roll.key, members: new Map([...roll.members, ...listOf(entries)]) };
+  #entry({ peer, name }: Named, isMember: boolean, step: Step): Member {
+    const body = { peer, name, isMember, edit: this.#nextEdit(), at: step.wallMs };
+    return signMember(isMember ? { ...body, overrides: removalsOf(this.#list, peer) } : body, this.#config.sign);
   }
 
-  #entry(
-    one: { readonly peer: PeerId; readonly name: string; readonly isMember: boolean },
-    step: Step,
-    roll = this.#roll,
-  ): Member {
-    const { peer, name, isMember } = one;
-    return signMember({ peer, name, isMember, edit: this.#nextEdit(roll), at: step.wallMs }, this.#config.sign);
-  }
-
-  #nextEdit({ key, members } = this.#roll): Edit {
-    const counts = [...members.values()].map(({ body }) => body.edit.count);
+  #nextEdit(): Edit {
+    const { key, entries } = this.#list;
+    const counts = entries.map(({ body }) => body.edit.count);
     return { count: Math.max(key.change?.edit.count ?? 0, ...counts) + 1, by: this.#config.self };
   }
 
-  #unlisted(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
+  #unlisted(now: WallMs): readonly Named[] {
     if (this.isClosed) return [];
-    return this.#membership.met(now).filter(({ peer }) => !this.#roll.members.has(peer));
+    return this.#membership.met(now).filter(({ peer }) => !this.#list.members.has(peer));
   }
 }
 
-const listOf = (members: readonly Member[]): ReadonlyMap<PeerId, Member> =>
-  new Map(members.map((one) => [one.body.peer, one]));
-
-const signed = (members: Iterable<Member>): SignedMember[] => [...members].map((one) => one.signed);
+const signed = ({ entries }: MemberList): SignedMember[] => entries.map((one) => one.signed);

@@ -12,7 +12,7 @@ export class Keyring {
   /** By secret: until when each invitation holds, and who has used it. */
   readonly #invitations = new Map<Uint8Array, { readonly until: number; readonly by: PeerId | null }>();
 
-  /** `former`: earlier keys of the mesh. */
+  /** `former`: earlier keys of the mesh, newest first. */
   constructor(current: Uint8Array, former: readonly Uint8Array[] = []) {
     this.#current = current;
     this.#former = former;
@@ -22,9 +22,9 @@ export class Keyring {
     return this.#current;
   }
 
-  /** The keys to show at another peer's door, which may know only an old one. */
+  /** The keys to show at another peer's door, which may know only an old one, or only the first. */
   get known(): readonly Uint8Array[] {
-    return [this.#current, ...this.#former.slice(0, formerShown)];
+    return [...new Set([this.#current, ...this.#former.slice(0, formerShown), ...this.#former.slice(-1)])];
   }
 
   /** Open connections stay. Returns false if this is the current key. */

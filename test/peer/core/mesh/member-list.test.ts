@@ -1,43 +1,66 @@
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { merged, type Roll } from '../../../../src/peer/core/mesh/member-list.ts';
+import { listOf, type MemberList, merged, removalsOf } from '../../../../src/peer/core/mesh/member-list.ts';
 import { type Member, signKey, signMember } from '../../../../src/protocol/mesh/member.ts';
 import { type PeerId, wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const peers = ['ada', 'bea', 'cid', 'dan', 'eva'] as unknown as readonly PeerId[];
 const [ada, bea, cid, dan, eva] = peers as readonly [PeerId, PeerId, PeerId, PeerId, PeerId];
 const sign = () => new Uint8Array(64);
-const open: Roll = { key: { key: new Uint8Array(32), change: null }, members: new Map() };
+const open = listOf({ key: new Uint8Array(32), change: null }, []);
 
-const entry = (peer: PeerId, isMember: boolean, by: PeerId, count: number): Member =>
-  signMember({ peer, name: peer, isMember, edit: { count, by }, at: wallMs(count) }, sign);
+/** Said at the time `count`. */
+const entry = (peer: PeerId, isMember: boolean, by: PeerId, count: number, known = open): Member =>
+  signMember(
+    { peer, name: peer, isMember, edit: { count, by }, at: wallMs(count), overrides: removalsOf(known, peer) },
+    sign,
+  );
 
 /** With the key that `by` has made. */
-const roll = (by: PeerId, count: number, ...members: readonly Member[]): Roll => ({
-  key: signKey(new Uint8Array(32).fill(count), { count, by }, sign),
-  members: new Map(members.map((one) => [one.body.peer, one])),
-});
+const roll = (by: PeerId, count: number, ...entries: readonly Member[]): MemberList =>
+  listOf(signKey(new Uint8Array(32).fill(count), { count, by }, sign), entries);
 
-function textOf({ key: { change }, members }: Roll): string {
+const bothWays = (a: MemberList, b: MemberList): readonly string[] => [
+  ...new Set([merged(a, b), merged(b, a)].map(textOf)),
+];
+
+function textOf({ key: { change }, members }: MemberList): string {
   const listed = [...members.values()].map(({ body }) => `${body.isMember ? '+' : '-'}${body.peer}`);
   return [...listed.sort(), `${change?.edit.count ?? 0}${change?.edit.by ?? ''}`].join(' ');
 }
 
 const all = [ada, bea, cid, dan].map((peer) => entry(peer, true, ada, 1));
-const withoutDan = roll(ada, 2, ...all.slice(0, 3), entry(dan, false, ada, 2));
+const withoutDan = roll(ada, 2, ...all, entry(dan, false, ada, 2));
 
 it('a removed PC cannot come back by what it has said to a member that was off', () => {
-  const misled = roll(ada, 1, ...all, entry(eva, true, dan, 8), entry(dan, true, eva, 9));
+  const misled = roll(ada, 1, ...all, entry(eva, true, dan, 8), entry(dan, true, eva, 9, withoutDan));
   for (const both of [merged(misled, withoutDan), merged(withoutDan, misled)])
     expect(textOf(both)).toBe('+ada +bea +cid -dan 2ada');
 });
 
-it('a member that has stayed with a removed PC does not bring the key of that one along', () => {
-  const misled = roll(eva, 9, entry(cid, true, dan, 8), entry(eva, true, dan, 8), entry(dan, true, eva, 9));
-  expect(merged(withoutDan, misled)).toBe(withoutDan);
-  // Somebody new was invited meanwhile, and has removed another PC.
+it('a member that has stayed with a removed PC brings along neither its key nor its removals', () => {
+  const misled = roll(eva, 9, ...all, entry(eva, true, dan, 8), entry(ada, false, dan, 8), entry(bea, false, eva, 9));
+  expect(bothWays(withoutDan, misled)).toEqual(['+ada +bea +cid -dan 2ada']);
+  // Somebody new was invited meanwhile, and has changed the key.
   const since = roll(eva, 9, ...all, entry(eva, true, bea, 8));
   expect(merged(withoutDan, since).key).toBe(since.key);
+});
+
+it('a removal wins over a later key, and over an admission that did not know of it', () => {
+  expect(bothWays(withoutDan, roll(bea, 9, ...all, entry(dan, true, bea, 8)))).toEqual(['+ada +bea +cid -dan 9bea']);
+  const removed = roll(bea, 3, ...all, entry(dan, false, bea, 3));
+  const invited = roll(bea, 3, ...removed.entries, entry(dan, true, bea, 4, removed));
+  expect(bothWays(removed, invited)).toEqual(['+ada +bea +cid +dan 3bea']);
+  expect(bothWays(withoutDan, invited)).toEqual(['+ada +bea +cid -dan 3bea']);
+});
+
+it('a removal lasts if its author is removed later', () => {
+  expect(bothWays(withoutDan, roll(bea, 9, ...all, entry(ada, false, bea, 9)))).toEqual(['+bea +cid -ada -dan 9bea']);
+});
+
+it('an invitation by an older version brings a removed PC back', () => {
+  const body = { peer: dan, name: dan, isMember: true, edit: { count: 3, by: bea }, at: wallMs(3) };
+  const invited = roll(ada, 2, ...all.slice(0, 3), signMember(body, sign));
+  expect(bothWays(withoutDan, invited)).toEqual(['+ada +bea +cid +dan 2ada']);
 });
 
 it('of two removals at the same time, both count, and one key remains', () => {
@@ -49,46 +72,4 @@ it('of two removals at the same time, both count, and one key remains', () => {
 it('nothing new changes nothing', () => {
   expect(merged(withoutDan, roll(ada, 1, ...all))).toBe(withoutDan);
   expect(merged(open, open)).toBe(open);
-});
-
-it('members agree in the end, whoever was invited or removed and heard of it in whichever order', () => {
-  // Two PCs that remove each other are in different meshes from then on.
-  const removal = fc.record({
-    by: fc.constantFrom(ada, bea),
-    about: fc.constantFrom(...peers.slice(2)),
-    isMember: fc.constant(false),
-  });
-  const admission = fc.record({
-    by: fc.constantFrom(...peers),
-    about: fc.constantFrom(...peers),
-    isMember: fc.constant(true),
-  });
-  const edits = fc.array(fc.oneof(removal, admission), { maxLength: 12 });
-  const meetings = fc.array(fc.tuple(fc.nat(4), fc.nat(4)), { maxLength: 20 });
-  fc.assert(
-    fc.property(edits, meetings, (said, met) => {
-      const start = roll(ada, 1, ...peers.map((peer) => entry(peer, true, ada, 1)));
-      const rolls = peers.map(() => start);
-      const meet = (a: number, b: number): void => {
-        const [one, other] = [rolls[a] ?? start, rolls[b] ?? start];
-        const isMember = (of: Roll, at: number) => of.members.get(peers[at] ?? ada)?.body.isMember === true;
-        if (!isMember(one, b) || !isMember(other, a)) return;
-        rolls[a] = merged(one, other);
-        rolls[b] = merged(other, one);
-      };
-      for (const [index, { by, about, isMember }] of said.entries()) {
-        const at = peers.indexOf(by);
-        const { key, members } = rolls[at] ?? start;
-        const counts = [...members.values()].map(({ body }) => body.edit.count);
-        const count = Math.max(key.change?.edit.count ?? 0, ...counts) + 1;
-        const changed = new Map(members).set(about, entry(about, isMember, by, count));
-        rolls[at] = { key: isMember ? key : roll(by, count).key, members: changed };
-        meet(...(met[index] ?? [0, 0]));
-      }
-      for (let round = 0; round < 4; round += 1)
-        for (const a of [0, 1, 2, 3, 4]) for (const b of [0, 1, 2, 3, 4]) meet(a, b);
-      expect(textOf(rolls[1] ?? start)).toBe(textOf(rolls[0] ?? start));
-    }),
-    { seed: 7, numRuns: 500 },
-  );
 });

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { run } from '../../src/cli/main.ts';
+import { describeMembers, describeRemoval } from '../../src/cli/members/describe.ts';
+import { FakeService } from '../peer/control/fake-service.ts';
+import { World } from './world.ts';
+
+it('at a terminal, only --with-key prints the lasting key', async () => {
+  using world = new World();
+  await world.run(['init']);
+  expect(world.stderr).toEqual([expect.stringContaining('set "takeUpdates": false')]);
+  const terminal = { ...world.context(), isTerminal: true };
+  expect(await run(['invite'], terminal)).toBe(4);
+  expect(world.stdout.join()).not.toContain('im1-');
+  for (const flag of ['--with-key', '--json']) {
+    expect(await run(['invite', flag], terminal)).toBe(0);
+    expect(world.stdout.at(-1)).toContain('im1-');
+  }
+});
+
+it('a PC that is locked out fails its health check, and says the way back', async () => {
+  await using world = new World();
+  await world.serve(Object.assign(new FakeService(), { problems: () => [{ type: 'locked-out', mesh: 'home' }] }));
+  expect(await world.run(['status', '--check'])).toBe(1);
+  expect(world.stderr.join()).toContain('run `peer invite` on one of its PCs');
+});
+
+it('two PCs of one name are told apart by their ids', () => {
+  const laptop = { name: 'laptop', by: null, at: null };
+  const members = [
+    { ...laptop, peer: '12D3KooWaaaaaaaa', state: 'off' as const },
+    { ...laptop, peer: '12D3KooWbbbbbbbb', state: 'on' as const },
+  ];
+  expect(describeMembers({ mesh: 'home', isOpen: false, members }, null)).toMatch(/off +a{8}\s+laptop +on +b{8}/);
+});
+
+it('`peer remove` names what the PC leaves behind', () => {
+  const left = { watches: ['acme/widgets'], program: '0.2.0' };
+  const text = describeRemoval({ removed: 'laptop', outdated: [], members: [], unsaved: null, ...left });
+  expect(text).toContain('`peer unwatch --repo acme/widgets` ends it');
+  expect(text).toContain('laptop chose the program that runs here, version 0.2.0');
+});
