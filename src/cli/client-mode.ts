@@ -38,8 +38,11 @@ const longestSettlingMs = 5_000;
  * @throws CliError with exit code 4 if it finds no peer in 15 s.
  */
 export async function joinAsClient(context: Context, mesh: Mesh, needsTasks: boolean): Promise<MeshConnection> {
-  const service = await startClient(context, mesh);
   const folder = await mkdtemp(join(tmpdir(), 'peer-client-'));
+  const service = await startClient(context, mesh, folder).catch(async (error: unknown) => {
+    await rm(folder, { recursive: true });
+    throw error;
+  });
   const socket = join(folder, 'peer.sock');
   const control = await serveControl(service, socket, () => {});
   const leave = async (): Promise<void> => {
@@ -72,7 +75,7 @@ export async function joinAsClient(context: Context, mesh: Mesh, needsTasks: boo
   );
 }
 
-async function startClient(context: Context, mesh: Mesh): Promise<PeerService> {
+async function startClient(context: Context, mesh: Mesh, folder: string): Promise<PeerService> {
   const identity = { ...(await temporaryIdentity()), verify: createVerify() };
   const config = await loadConfig(locateHome(context.env));
   const store = createVolatileStore();
@@ -105,8 +108,7 @@ async function startClient(context: Context, mesh: Mesh): Promise<PeerService> {
     store,
     restored: await withOwnName(await restore(store, identity.verify), context),
     agents: () => idle,
-    // Never used: only electors store checkpoints.
-    checkpoints: new CheckpointFolder(join(tmpdir(), `peer-client-${process.pid}`)),
+    checkpoints: new CheckpointFolder(folder),
     log: () => {},
     onFatal: (error) => {
       throw error;

@@ -205,6 +205,8 @@ const groups: Readonly<Record<string, Loaders>> = {
     task: async () => (await import('./commands/tasks.ts')).addTask,
     cost: async () => (await import('./cost/command.ts')).addCost,
     logs: async () => (await import('./commands/logs.ts')).addLogs,
+    diff: async () => (await import('./work/commands.ts')).addDiff,
+    checkout: async () => (await import('./work/commands.ts')).addCheckout,
     open: async () => (await import('./commands/tasks.ts')).addOpen,
     answer: async () => (await import('./commands/retry.ts')).addAnswer,
     cancel: async () => (await import('./commands/cancel.ts')).addCancel,
@@ -215,6 +217,7 @@ const groups: Readonly<Record<string, Loaders>> = {
   'Get help:': {
     doctor: async () => (await import('./commands/doctor.ts')).addDoctor,
     agents: async () => (await import('./commands/agents.ts')).addAgents,
+    skill: async () => (await import('./work/skill.ts')).addSkill,
     completion: async () => (await import('./completion/command.ts')).addCompletion,
   },
 };

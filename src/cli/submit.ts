@@ -11,6 +11,7 @@ import { withProgress } from './output/progress.ts';
 import { printSubmitted } from './output/submitted.ts';
 import { taskName, titleText } from './output/task-name.ts';
 import { type SubmitFlags, wantedBy } from './wanted.ts';
+import { noteLocalWork, submitHere } from './work/here.ts';
 
 /** `peer submit`: uses the peer on this PC, or a temporary client if none is running. */
 export async function submit(context: Context, flags: SubmitFlags): Promise<void> {
@@ -31,12 +32,20 @@ export async function submitWanted(
   if (flags.budgetUsd !== undefined) await noteUnknownCost(context, client);
   const checked = checkedDrafts(context, client, flags, wanted);
   const drafts = await withProgress(context, 'reading the issues and checking the repository', checked);
+  const prompted = flags.here === true ? undefined : wanted.find(({ type }) => type === 'prompt');
+  // Only a hint, so a clone that git cannot read does not stop the task.
+  if (prompted !== undefined) await noteLocalWork(context, prompted.repository).catch(() => {});
   const codes: ExitCode[] = [];
   const names = new Map<string, string>();
   const each: Context = { ...context, exit: (code) => void codes.push(code) };
   for (const [index, draft] of drafts.entries()) {
-    const submission = client.submit({ draft, again: flags.again === true });
-    const reply = await withProgress(context, 'waiting for the PCs that store the task', submission);
+    const reply = await (flags.here === true
+      ? submitHere(each, client, draft, flags)
+      : withProgress(
+          context,
+          'waiting for the PCs that store the task',
+          client.submit({ draft, again: flags.again === true }),
+        ));
     if (reply.type === 'refused' && drafts.length > 1) {
       const left = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
       throw new CliError(ExitCodes.failed, `${left}, from ${titleText(draft.title)} on: ${reply.reason}`);

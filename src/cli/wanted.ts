@@ -13,13 +13,20 @@ export interface SubmitFlags extends TaskOptions {
   readonly issue?: readonly string[];
   readonly prompt?: readonly string[];
   readonly file?: readonly string[];
+  readonly here?: boolean;
+  /** True without an id. */
+  readonly session?: string | true;
   readonly follow?: boolean;
   readonly json?: boolean;
 }
 
 /** @throws CliError, RepositoryError for invalid or conflicting flags. */
 export async function wantedBy(context: Context, flags: SubmitFlags): Promise<readonly Wanted[]> {
-  const { issue = [], prompt = [], file = [] } = flags;
+  const { issue = [], file = [], here, session } = flags;
+  if (session !== undefined && here !== true)
+    throw usageError('--session needs --here: a conversation goes with its work');
+  const isTold = session === undefined || issue.length + file.length > 0;
+  const prompt = flags.prompt ?? (isTold ? [] : ['Finish the work of this conversation']);
   const given = [issue, prompt, file].filter(({ length }) => length > 0);
   if (given.length === 0) {
     throw usageError('say what to do: give an issue, --prompt or --file, such as `peer submit 7`');
@@ -33,6 +40,8 @@ export async function wantedBy(context: Context, flags: SubmitFlags): Promise<re
   for (const text of prompt)
     wanted.push(await wantedPrompt(context, text === '-' ? await readPrompt(context, text) : text, flags));
   for (const path of file) wanted.push(await wantedPrompt(context, await readPrompt(context, path), flags));
+  if (here === true && wanted.length > 1)
+    throw usageError('--here hands your work to one task: give one issue or prompt');
   return wanted;
 }
 

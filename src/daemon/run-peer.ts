@@ -1,9 +1,7 @@
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, NoneChosen } from '../agents/executors/choose.ts';
-import { messageOf, usageError } from '../base/exit.ts';
+import { usageError } from '../base/exit.ts';
 import { Opened } from '../base/files/opened.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
@@ -14,7 +12,6 @@ import { serveControl } from '../peer/control/server.ts';
 import type { Log } from '../peer/driver.ts';
 import type { LogFormat } from '../peer/home/choices.ts';
 import { HomeError } from '../peer/home/errors.ts';
-import { writeAtomically } from '../peer/home/files.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { loadMesh, newMesh } from '../peer/home/mesh.ts';
 import { keepName, keepNewName } from '../peer/home/name.ts';
@@ -38,6 +35,7 @@ import { updateRoutes } from './program/routes.ts';
 import { type Api, type Overview, overviewText, readyJson, readyText, usualColumns } from './ready.ts';
 import { reportProgress } from './report-progress.ts';
 import { gitHubRoutes } from './requests/github.ts';
+import { pauseKeeper, restorePause } from './requests/pause.ts';
 import { draftRequests } from './requests/tasks.ts';
 import { returnSpareHourly } from './spare.ts';
 import type { StartFlags, StartOptions } from './start-options.ts';
@@ -106,10 +104,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const { service, store, isFirst, rollout } = await startService(context, home, keeper, how, log, (error) =>
     crash(error),
   );
-  if (!isAlone && existsSync(home.paused)) {
-    await service.command({ type: 'pause' });
-    log('warn', 'paused', { reason: 'this PC takes no new tasks until `peer resume`' });
-  }
+  if (!isAlone) await restorePause(service, home, log);
   await keepOptions(home, flags);
   open.defer(keepNewNames(home, service));
   await keepOwnFiles(join(home.scratch, 'program'));
@@ -135,10 +130,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
     if (rollout !== null) updateRoutes(service, rollout)(app);
     pageLinks(http)(app);
   };
-  const keepPause = (isPaused: boolean): Promise<void> =>
-    (isPaused ? writeAtomically(home.paused, '') : rm(home.paused, { force: true })).catch((error) =>
-      log('warn', 'paused', { reason: `the next start will not know of this: ${messageOf(error)}` }),
-    );
+  const keepPause = pauseKeeper(home, log);
   const extras = { log, costs: book.rows, extend, draft: draftRequests(context, service) };
   const control = await serveControl(service, socketPath(home), stop, {
     ...noExtras,

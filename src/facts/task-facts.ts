@@ -1,4 +1,4 @@
-import { ago } from '../base/console-text.ts';
+import { ago, localTime, nameText } from '../base/console-text.ts';
 import { usdText } from '../protocol/values/money.ts';
 import type { TaskJson } from './task-json.ts';
 import {
@@ -25,6 +25,7 @@ export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.no
   const { id, result, cancelPending, retriedAs, answered, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
   return [
     ['result', result && resultText(task)],
+    resolutionFact(task, nowMs),
     ['next', nextText(task, nameOf)],
     [statusWord(task), whyItWaits(task)],
     [
@@ -43,4 +44,10 @@ export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.no
     ['retry of', retryOf?.slice(0, 8) ?? null],
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];
+}
+
+function resolutionFact({ resolution }: TaskJson, nowMs: number): Fact {
+  if (resolution === undefined) return ['', null];
+  const { state, at, by } = resolution;
+  return [state, `${localTime(at, nowMs)}${by === null ? '' : ` by ${nameText(by)}`}`];
 }

@@ -30,6 +30,8 @@ const attemptJsonSchema = z.object({
   /** `done`, `failed`, `lapsed`, `refused`, `quota`, `drained` or `stopped`; null while the attempt runs. */
   outcome: z.string().nullable(),
   reason: z.string().nullable(),
+  /** It has not failed: a person has taken its work over. */
+  taken: z.literal(true).exactOptional(),
   /** A folder on the worker's PC with work that could not be saved as a checkpoint, or null. */
   keptIn: z.string().nullable(),
   /** The cost so far while the attempt runs. Null if the agent does not report it. */

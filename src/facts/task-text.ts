@@ -204,6 +204,7 @@ const outcomeWords: Readonly<Record<string, string>> = {
 /** How an attempt ended: `failed`, `asked`, `was lost`; null while it runs. */
 export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
   if (isUnbegun(attempt)) return 'did not start';
+  if (attempt.taken) return 'was taken over';
   const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
   return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);
 }

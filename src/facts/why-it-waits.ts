@@ -28,7 +28,10 @@ export const needsPerson = ({ code }: Cause): boolean => !ending.includes(code);
 /** Whether the task goes on only after a person has done something. */
 export function waitsForPerson({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
   if (waiting?.type !== 'declined') return waiting !== null;
-  return waiting.declined.length > 0 && waiting.declined.every(({ why }) => needsPerson(why));
+  return (
+    waiting.declined.length > 0 &&
+    waiting.declined.every(({ why, until }) => needsPerson(why) && (why.code !== 'paused' || until === null))
+  );
 }
 
 /** Why a task waits and how to fix it; null if it does not wait. */

@@ -12,7 +12,7 @@ import { initBare } from './mirror.ts';
  * A checkpoint is a git bundle with up to two commits: one with the work, and one with the executor's session files.
  */
 export const workRef = 'refs/mesh/work';
-const sessionRef = 'refs/mesh/session';
+export const sessionRef = 'refs/mesh/session';
 
 /** What an earlier attempt has saved. */
 export interface Saved {

@@ -62,7 +62,7 @@ export const readClocks = (): Now => ({ monoMs: monoMs(performance.now()), wallM
  * A live peer: turns events from the network, agents, timers and people into inputs for the core, and carries out the
  * effects. It decides nothing.
  */
-export class Driver implements PeerService {
+export class Driver implements Omit<PeerService, 'copies'> {
   readonly startedAt = new Date();
   readonly #parts: DriverParts;
   readonly #allowances: Allowances;

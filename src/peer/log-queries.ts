@@ -44,7 +44,8 @@ export class LogQueries {
     const { request, ...query } = message;
     // A read error on this PC must not end the peer because another one asked for a log.
     const read = await this.readHere(query).catch(() => ({ unavailable: 'it cannot be read' }));
-    const piece = 'unavailable' in read ? null : { text: read.text, nextOffset: read.nextOffset, end: read.end };
+    const piece =
+      'unavailable' in read ? null : { text: read.text, nextOffset: read.nextOffset, end: read.end, times: read.times };
     this.#send(from, { type: 'log-piece', request, piece });
   }
 

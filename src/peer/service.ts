@@ -1,5 +1,6 @@
 import type { AgentRunner, LogPiece, LogQuery, NoLog } from '../protocol/agent.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
+import type { Copies } from './checkpoints/copies.ts';
 import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { Refusal } from './network-filter.ts';
@@ -38,6 +39,8 @@ export interface PeerService {
   subscribe(listener: (event: PeerEvent) => void): () => void;
   /** A piece of an attempt's log, from this PC or from the worker's PC. */
   log(query: LogRequest): Promise<LogPiece | NoLog>;
+  /** The files of saved work. */
+  readonly copies: Pick<Copies, 'fetch' | 'share'>;
   /** Lets one PC that has this secret come to the door of this peer, and join. */
   invite(secret: Uint8Array, forMs: number): void;
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };

@@ -104,7 +104,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     const parts = { core, mesh, keepMesh, network, store, agents, verify, copies, reviews, programs, log, onFatal };
     const driver: Driver = new Driver({ ...parts, allowance: options.allowance });
     await driver.start();
-    return driver;
+    return Object.assign(driver, { copies });
   } catch (error) {
     await network.stop();
     await store.close();

@@ -1,6 +1,6 @@
 import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
-import type { Repository, Task } from './record.ts';
+import { handoverOf, type Repository, type Task } from './record.ts';
 import type { Publication, TaskResult } from './state.ts';
 import type { AttemptDetails } from './values/attempt-details.ts';
 import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
@@ -47,6 +47,10 @@ export interface Job {
 /** Whether people have said something that the agent of the saved work has not heard. */
 export const hasUnheard = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
   notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
+
+/** Whether the attempt starts from a person's own work, on which no agent of the mesh has saved anything yet. */
+export const isHandover = ({ task, saved }: Pick<Job, 'task' | 'saved'>): boolean =>
+  saved !== null && saved.checkpoint.blob === handoverOf(task.body)?.blob;
 
 export const PublishSteps = ['push', 'open'] as const;
 /** What a publish grant allows: pushing the branch, or opening the pull request. */
@@ -152,6 +156,8 @@ export interface LogPiece {
   readonly attempt: number;
   readonly text: string;
   readonly nextOffset: number;
+  /** When lines of `text` were written, counted from 0. Each time holds until the next. Absent: an older PC wrote it. */
+  readonly times?: readonly { readonly line: number; readonly at: WallMs }[] | undefined;
   /** Whether the log is complete: the attempt has ended and this is the last piece. */
   readonly end: boolean;
 }

@@ -10,7 +10,7 @@ import { outcomeSchema, publicationSchema, taskStateSchema } from './state.ts';
 import { progressSchema, remarksShape, stampSchema, summarySchema } from './summary.ts';
 import { tombstoneSchema } from './tombstone.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
-import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema } from './values/ids.ts';
+import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { noteKeysSchema, noteSchema } from './values/notes.ts';
 import { costSchema, nameSchema, sumSchema } from './values/schemas.ts';
@@ -47,6 +47,11 @@ export type SubmitReply = z.infer<typeof submitReplySchema>;
  * `full`: the task has as many notes as it can hold. `outdated`: one of the PCs runs a version without notes.
  */
 export const NoteResults = ['noted', 'publishing', 'ended', 'full', 'outdated'] as const;
+
+const logTimesSchema = z
+  .array(z.object({ line: counter, at: wallMsSchema }))
+  .max(Limits.logTimes)
+  .readonly();
 
 /** What is gossiped in a large mesh. In a small one, each peer gets it directly. */
 const announcements = [
@@ -172,6 +177,9 @@ export const messageSchema = z.discriminatedUnion('type', [
   message('cancel', { task, request: z.string().max(64), reason: z.string().max(Limits.reason) }),
   message('cancel-answer', { task, request: z.string().max(64), result: z.enum(['cancelled', 'publishing', 'ended']) }),
 
+  /** A person on the PC `by` takes the work over. Sent to the worker, whose outcome is the answer. */
+  message('take', { task, attempt, by: nameSchema }),
+
   /** What a person says about the task. Sent to its electors, and answered by its leader. */
   message('note', { task, request: z.string().max(64), note: noteSchema }),
   message('note-answer', { task, request: z.string().max(64), result: z.enum(NoteResults) }),
@@ -227,7 +235,14 @@ export const messageSchema = z.discriminatedUnion('type', [
   message('log-query', { request: z.string().max(64), task, attempt, offset: counter, limitBytes: counter }),
   message('log-piece', {
     request: z.string().max(64),
-    piece: z.object({ text: z.string().max(Limits.logPiece), nextOffset: counter, end: z.boolean() }).nullable(),
+    piece: z
+      .object({
+        text: z.string().max(Limits.logPiece),
+        nextOffset: counter,
+        end: z.boolean(),
+        times: logTimesSchema.optional(),
+      })
+      .nullable(),
   }),
 
   ...announcements,

@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
-import { savedWorkSchema, unsavedWorkSchema } from './checkpoint.ts';
+import { type Checkpoint, checkpointSchema, savedWorkSchema, unsavedWorkSchema } from './checkpoint.ts';
 import { extensible, isBounded } from './values/bounds.ts';
 import { fromBytes, toBytes } from './values/cbor.ts';
 import {
@@ -70,6 +70,9 @@ export type Fork = z.infer<typeof forkSchema>;
 
 const FollowUps = ['reviews', 'checks', 'conflict'] as const;
 
+/** A person's own unfinished work, from which the first attempt continues. Absent = none. */
+const handover = checkpointSchema.optional();
+
 const sources = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('issue'),
@@ -79,8 +82,9 @@ const sources = z.discriminatedUnion('type', [
     labels: z.array(z.string().max(100)).max(100),
     /** Absent if a person submitted the issue. */
     trigger: triggerSchema.optional(),
+    handover,
   }),
-  z.object({ type: z.literal('prompt') }),
+  z.object({ type: z.literal('prompt'), handover }),
   /** More work on an open pull request. Its branch gets one more commit. */
   z.object({
     type: z.literal('pull'),
@@ -111,7 +115,25 @@ const sources = z.discriminatedUnion('type', [
   }),
 ]);
 export type Source = z.infer<typeof sources>;
-export const sourceSchema = orNewer<Source>(sources, 'type', { type: 'prompt' });
+export const sourceSchema = z.preprocess(decodeSource, orNewer<Source>(sources, 'type', { type: 'prompt' }));
+
+export const handoverOf = ({ source }: { readonly source: Source }): Checkpoint | null =>
+  source.type === 'pull' ? null : (source.handover ?? null);
+
+/**
+ * An older version would drop `handover`, and start the task without the person's work. So on the wire such a source
+ * has a type of its own, which older versions store and vote on, but never work on.
+ */
+export function encodeDraft<Request extends { readonly source: Source }>(draft: Request): Request {
+  const { source } = draft;
+  return handoverOf(draft) === null ? draft : { ...draft, source: { ...source, type: `${source.type}-handover` } };
+}
+
+function decodeSource(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || !('type' in value) || !('handover' in value)) return value;
+  const type = ['issue', 'prompt'].find((known) => value.type === `${known}-handover`);
+  return type === undefined ? value : { ...value, type };
+}
 
 const draftShape = {
   key: taskKeySchema,
@@ -232,7 +254,7 @@ export const taskIdOf = (bytes: Uint8Array): TaskId => bytesToHex(sha256(bytes))
 export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
   // A copy, because the encoder returns a part of a larger buffer, which would stay in memory for as long as the task.
-  const bytes = new Uint8Array(toBytes(body));
+  const bytes = new Uint8Array(toBytes(encodeDraft(body)));
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 

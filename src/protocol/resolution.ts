@@ -17,6 +17,9 @@ export const resolutionSchema = z.object({
 });
 export type Resolution = Readonly<z.infer<typeof resolutionSchema>>;
 
+/** Why the task of a person who has taken it over has ended. */
+export const takenReason = (by: string): string => `a person continues the work on ${by}`;
+
 /** Every peer picks the same one, in any order of arrival: the more final state, then the earlier time. */
 export function mergeResolutions(a: Resolution | null, b: Resolution | null): Resolution | null {
   if (a === null || b === null) return a ?? b;

@@ -53,6 +53,8 @@ const outcomes = z.discriminatedUnion('type', [
     keptIn: z.string().max(Limits.reason).optional(),
     /** The agent cannot go on without an answer from a person. */
     question: z.string().max(Limits.question).optional(),
+    /** The PC on which a person has taken the work over. The agent has saved it, and has not failed. */
+    takenBy: nameSchema.optional(),
   }),
   extensible({ type: z.literal('lapsed'), reason: z.string().max(Limits.reason) }),
   /** The worker could not do it, but the task is not at fault: no free slot, no access, no disk space. */

@@ -1,5 +1,6 @@
 import { inject } from 'vitest';
-import { describeInAMesh } from '../contracts/model-mesh.ts';
+import { testHandover } from '../contracts/handover.ts';
+import { describeInAMesh, type ModelSetup } from '../contracts/model-mesh.ts';
 import { claudeTools } from '../support/claude-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { claudePath } from './support.ts';
@@ -10,7 +11,7 @@ const env = (apiUrl: string) => ({
   ANTHROPIC_BASE_URL: apiUrl,
 });
 
-describeInAMesh({
+const setup: ModelSetup = {
   executor: 'claude-code',
   api: messagesApi,
   tools: claudeTools,
@@ -23,4 +24,20 @@ describeInAMesh({
     NO_PROXY: '127.0.0.1,localhost',
   }),
   sessionIn: (log) => /^session ([0-9a-f-]{36}) /m.exec(log)?.[1],
+};
+
+describeInAMesh(setup);
+
+testHandover(setup, {
+  program: claudePath,
+  logIn: () => ({ CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', DISABLE_AUTOUPDATER: '1' }),
+  args: (prompt, resume) => [
+    '-p',
+    prompt,
+    ...(resume ?? []),
+    '--permission-mode',
+    'acceptEdits',
+    '--allowedTools',
+    'Bash',
+  ],
 });

@@ -176,7 +176,7 @@ it('what an agent said before its question stands beside it', () => {
     makeView('Paint it', { state: endedAs({ type: 'failed', reason: question, final: true, question }) }),
   );
   const asked = 'asks: Which one? / 1. the dark one / 2. the light one';
-  expect(describeTask(task, nameOf)).toContain(`  ${asked}\nPaint it\n\nsaid       The page has two greens.\nkey `);
+  expect(describeTask(task, nameOf)).toContain(`  ${asked}\nPaint it\n\nsaid       The page has two greens.\nnext `);
   expect(describeTasks([task], nameOf, 0)).toContain(`${asked}; \`peer answer `);
 });
 

@@ -1,5 +1,8 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, inject, test } from 'vitest';
-import { describeInAMesh } from '../contracts/model-mesh.ts';
+import { testHandover } from '../contracts/handover.ts';
+import { describeInAMesh, type ModelSetup } from '../contracts/model-mesh.ts';
 import { Scene } from '../e2e/support.ts';
 import { claudeTools } from '../support/claude-tools.ts';
 import { codexTools } from '../support/codex-tools.ts';
@@ -16,12 +19,28 @@ const codexEnv = (apiUrl: string, key: string) => ({
   CODEX_API_KEY: key,
 });
 
-describeInAMesh({
+const setup: ModelSetup = {
   executor: 'codex',
   api: responsesApi,
   tools: codexTools,
   env: codexEnv,
   sessionIn: (log) => /^session ([0-9a-f-]{36})$/m.exec(log)?.[1],
+};
+
+describeInAMesh(setup);
+
+testHandover(setup, {
+  program: inject('codexPaths')[newest] ?? '',
+  logIn: (home, apiUrl) => {
+    const provider = `name = "own"\nbase_url = "${apiUrl}"\nwire_api = "responses"\nenv_key = "CODEX_API_KEY"`;
+    mkdirSync(join(home, '.codex'));
+    writeFileSync(
+      join(home, '.codex', 'config.toml'),
+      `model = "some-model"\nmodel_provider = "own"\n[model_providers.own]\n${provider}\n`,
+    );
+    return {};
+  },
+  args: (prompt, resume) => ['exec', '--dangerously-bypass-approvals-and-sandbox', ...(resume ?? []), prompt],
 });
 
 test('Codex finishes on another PC what Claude Code has begun, when the Claude plan has ended everywhere', async () => {

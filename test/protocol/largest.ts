@@ -39,7 +39,7 @@ export function largest(schema: z.core.$ZodType): unknown {
     case 'readonly':
       return largest(def.innerType);
     case 'pipe':
-      return largest(def.in);
+      return largest(def.in._zod.def.type === 'transform' ? def.out : def.in);
     case 'string':
     case 'custom': {
       const texts = ['€', 'x'].map((one) => one.repeat(mostIn(def) ?? 0));

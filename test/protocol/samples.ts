@@ -204,6 +204,7 @@ export const messages: { readonly [Type in Message['type']]: MessageOf<Type> } =
   'outcome-ack': { type: 'outcome-ack', task, attempt },
   cancel: { type: 'cancel', task, request: 'r', reason: 'no longer wanted' },
   'cancel-answer': { type: 'cancel-answer', task, request: 'r', result: 'cancelled' },
+  take: { type: 'take', task, attempt, by: 'laptop' },
   note: { type: 'note', task, request: 'r', note },
   'note-answer': { type: 'note-answer', task, request: 'r', result: 'noted' },
   members: {

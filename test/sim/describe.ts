@@ -75,6 +75,7 @@ export function describeMessage(message: Message | Gossip): string {
     case 'note-answer':
       return `${type} ${shortTask(message.task)}, ${message.result}`;
     case 'cancel':
+    case 'take':
       return `${type} ${shortTask(message.task)}`;
     case 'cancel-answer':
       return `${type} ${shortTask(message.task)}, ${message.result}`;

@@ -1,9 +1,10 @@
-import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
-import { open, readdir, rm, stat } from 'node:fs/promises';
+import { appendFileSync, closeSync, mkdirSync, openSync, writeFileSync, writeSync } from 'node:fs';
+import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { LogPiece, LogQuery, NoLog } from '../../protocol/agent.ts';
-import { byText, type TaskId } from '../../protocol/values/ids.ts';
+import { byText, type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 
 /** The largest size of a log, in bytes. An agent that never stops printing must not fill the disk. */
 export const MaxLog = 20 * 1024 * 1024;
@@ -14,7 +15,8 @@ const KeptForMs = 30 * 24 * 60 * 60_000;
 /** The largest size of all logs together, in bytes. */
 const MaxLogs = 1024 * 1024 * 1024;
 
-/** The output of every attempt made on this PC: `logs/<task>/<attempt>.log` in the peer's home. */
+/** The output of every attempt made on this PC: `logs/<task>/<attempt>.log` in the peer's home. Beside it,
+ * `<attempt>.log.times` has a line `<offset> <time in ms>` for each second in which something was written. */
 export class AttemptLogs {
   readonly #folder: string;
   readonly #maxBytes: number;
@@ -42,7 +44,14 @@ export class AttemptLogs {
     const { piece, atEnd } = bytes;
     // While the attempt runs, the file may end in the middle of a character.
     const whole = atEnd && !open ? piece : piece.subarray(0, wholeCharacters(piece));
-    return { attempt, text: whole.toString('utf8'), nextOffset: offset + whole.length, end: atEnd && !open };
+    const times = await timesIn(path, offset, whole);
+    return {
+      attempt,
+      text: whole.toString('utf8'),
+      nextOffset: offset + whole.length,
+      end: atEnd && !open,
+      ...(times.length > 0 && { times }),
+    };
   }
 
   /**
@@ -62,7 +71,9 @@ export class AttemptLogs {
 
   async #sizeOf(task: string): Promise<{ readonly task: string; readonly bytes: number; readonly atMs: number }> {
     const names = await readdir(join(this.#folder, task)).catch(() => []);
-    const found = await Promise.all(names.map((name) => stat(join(this.#folder, task, name))));
+    const found = await Promise.all(
+      names.filter((name) => name.endsWith('.log')).map((name) => stat(join(this.#folder, task, name))),
+    );
     const bytes = found.reduce((sum, { size }) => sum + size, 0);
     return { task, bytes, atMs: Math.max(0, ...found.map(({ mtimeMs }) => mtimeMs)) };
   }
@@ -76,11 +87,16 @@ export class AttemptLogs {
 export class AttemptLog {
   readonly #fd: number;
   readonly #onClose: () => void;
+  readonly #timesPath: string;
+  #offset = 0;
+  #second = 0;
   #leftBytes: number;
   #closed = false;
 
   constructor(path: string, maxBytes: number, onClose: () => void) {
     this.#fd = openSync(path, 'w', 0o600);
+    this.#timesPath = timesPathOf(path);
+    writeFileSync(this.#timesPath, '', { mode: 0o600 });
     this.#leftBytes = maxBytes;
     this.#onClose = onClose;
   }
@@ -91,7 +107,10 @@ export class AttemptLog {
     const fits = bytes.length <= this.#leftBytes;
     this.#leftBytes -= bytes.length;
     try {
-      writeSync(this.#fd, fits ? bytes : Buffer.from('(the log is full; the rest is left out)\n'));
+      const second = Math.floor(Date.now() / 1_000);
+      if (second !== this.#second) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
+      this.#second = second;
+      this.#offset += writeSync(this.#fd, fits ? bytes : Buffer.from('(the log is full; the rest is left out)\n'));
     } catch {
       // A full disk ends the log, not the peer.
       this.#leftBytes = 0;
@@ -104,6 +123,30 @@ export class AttemptLog {
     closeSync(this.#fd);
     this.#onClose();
   }
+}
+
+const timesPathOf = (log: string): string => `${log}.times`;
+
+/** The times of the lines in a piece that begins at `offset`. */
+async function timesIn(log: string, offset: number, piece: Buffer): Promise<NonNullable<LogPiece['times']>> {
+  if (piece.length === 0) return [];
+  const text = await readFile(timesPathOf(log), 'utf8').catch(() => '');
+  const marks = [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, at]) => ({
+    from: Number(from) - offset,
+    at: wallMs(Number(at)),
+  }));
+  const first = Math.max(
+    0,
+    marks.findLastIndex(({ from }) => from <= 0),
+  );
+  let [line, counted] = [0, 0];
+  return marks
+    .slice(first, first + Limits.logTimes)
+    .filter(({ from }) => from < piece.length)
+    .map(({ from, at }) => {
+      for (; counted < from; counted += 1) if (piece[counted] === 0x0a) line += 1;
+      return { line, at };
+    });
 }
 
 async function readPiece(

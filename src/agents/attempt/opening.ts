@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { retrying } from '../../base/retry.ts';
 import type { Saved } from '../../git/bundle.ts';
@@ -6,8 +7,9 @@ import type { GitRemote } from '../../git/git.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { OpenRequest } from '../../git/workspace/workspaces.ts';
-import type { Job } from '../../protocol/agent.ts';
+import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
+import { handoverOf } from '../../protocol/record.ts';
 import { shortTask, type TaskId } from '../../protocol/values/ids.ts';
 import { causeOf } from '../ending.ts';
 import type { Executor } from '../executors/executor.ts';
@@ -54,9 +56,15 @@ export async function openWorkspace(parts: OpeningParts): Promise<Opened> {
   if (saved !== null) {
     const { task, checkpoint } = saved;
     const whose = task === job.task.id ? '' : ` at task ${shortTask(task)}`;
-    say(`fetching the repository, and what attempt ${checkpoint.attempt}${whose} has saved`);
+    const what = isHandover(job)
+      ? 'the work that you have handed over'
+      : `what attempt ${checkpoint.attempt}${whose} has saved`;
+    say(`fetching the repository, and ${what}`);
     const openSaved = async () => open(parts, { saved: await fetchSaved(parts, saved) });
-    const opened = await unlessBad(parts, 'starting afresh', openSaved);
+    // To start afresh would silently drop a person's own work.
+    const opened = await (handoverOf(job.task.body) === null
+      ? unlessBad(parts, 'starting afresh', openSaved)
+      : openSaved());
     if (opened !== null) return { ...opened, saved: opened.workspace.saved && checkpoint };
   }
   const earlier = job.task.body.savedSession;
@@ -91,10 +99,20 @@ async function unlessBad<T>({ say, signal }: OpeningParts, instead: string, acti
   }
 }
 
+/** A task can be assigned before the person's PC has stored and sent the work that it starts from. */
+const handoverMs = 2 * 60_000;
+
 async function fetchSaved(parts: OpeningParts, saved: SavedWork): Promise<Saved> {
-  const { files, signal } = parts;
+  const { job, files, signal } = parts;
   const { task, checkpoint, holders } = saved;
-  const file = await files.fetch(task, checkpoint.blob, holders, signal);
+  const end = performance.now() + (isHandover(job) ? handoverMs : 0);
+  const fetch = (): Promise<string> =>
+    files.fetch(task, checkpoint.blob, holders, signal).catch(async (error: unknown) => {
+      if (performance.now() >= end) throw error;
+      await delay(500, undefined, { signal });
+      return fetch();
+    });
+  const file = await fetch();
   return { base: checkpoint.base, commit: checkpoint.commit, file, withSession: hasSession(parts, saved) };
 }
 

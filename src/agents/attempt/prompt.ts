@@ -1,6 +1,6 @@
 import { oneLine } from '../../base/lines.ts';
 import { replyFormat, replyTo } from '../../github/text/replies.ts';
-import type { Draft, Source, Task } from '../../protocol/record.ts';
+import { type Draft, handoverOf, type Source, type Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commentIn, type Note } from '../../protocol/values/notes.ts';
 import type { PullTemplate } from './pull-template.ts';
@@ -54,6 +54,13 @@ export const goOnText = (task: Task): string =>
     'You were interrupted. What you had done so far is in the current folder, perhaps in half: look at it, and finish the task.\n',
     answersText(task),
   ].join('');
+
+/** Follows the prompt for work that a person has begun. Their own conversation has never seen that prompt. */
+export const handoverText = (task: Task, about: About): string =>
+  [
+    'A person has begun this task on their own PC, and hands it over to you. Their commits and changes are in the current folder, which replaces any folder named earlier. Files that git ignores have stayed behind. Look at their work, build on it, and finish it.\n',
+    handoverOf(task.body)?.session == null ? '' : promptFor(task, about),
+  ].join('\n');
 
 /** What people have said since the task began. Empty if they have said nothing. */
 export function saidText({ id }: Pick<Task, 'id'>, notes: readonly Note[]): string {

@@ -5,6 +5,7 @@ import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
 import { type Chosen, runVerify } from '../../project/verify/run.ts';
 import type { Verdict } from '../../project/verify/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
+import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { PcTrouble } from '../../sandbox/pc-trouble.ts';
@@ -20,7 +21,7 @@ import { describeVerdict, fixText, needsUnpublished } from '../testing/verdict-t
 import { AgentRuns } from './agent-runs.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
 import type { Notes } from './notes.ts';
-import { type About, goOnText, moreText, promptFor, rulesFor, taskText } from './prompt.ts';
+import { type About, goOnText, handoverText, moreText, promptFor, rulesFor, taskText } from './prompt.ts';
 import { type PullTemplate, pullTemplateIn } from './pull-template.ts';
 import { questionIn } from './questions.ts';
 
@@ -295,7 +296,10 @@ export class WorkLoop {
     const { isContinued, changedSince } = workspace;
     const { session = null, heard = [] } = job.saved?.checkpoint ?? {};
     notes.open(isContinued && session !== null && session === executor.session ? heard : []);
-    const goOn = [goOnText(job.task), ...this.#parts.setupNotes.map((note) => `- ${note}\n`)].join('');
+    const goOn = [
+      isHandover(job) ? handoverText(job.task, this.#about(chosen)) : goOnText(job.task),
+      ...this.#parts.setupNotes.map((note) => `- ${note}\n`),
+    ].join('');
     if (isContinued || changedSince === null) return this.#runAgent(chosen, isContinued ? goOn : null);
     return this.#runAgent(chosen, moreText(job.task, changedSince), rulesFor(job.task, this.#about(chosen)));
   }

@@ -24,3 +24,9 @@ const remoteLogin = new RegExp(String.raw`${login.source}(?=[\w-]+\.)(?!127\.|(?
 
 export const withoutFormats = (text: string, mask: string, keepsExamples = false): string =>
   text.replaceAll(anyFormat, mask).replaceAll(keepsExamples ? remoteLogin : login, `://${mask}@`);
+
+/** The tokens in a file. Of a private key, its first line of data: source code has such headers without a key. */
+export const tokensIn = (text: string): readonly string[] =>
+  [...text.matchAll(anyFormat)].flatMap(([found]) =>
+    found.startsWith('-----') ? (/[\w+/]{40,}/.exec(found)?.[0] ?? []) : found,
+  );

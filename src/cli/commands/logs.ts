@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { printable } from '../../base/console-text.ts';
-import type { LogPiece } from '../../protocol/agent.ts';
+import type { LogPieceJson } from '../../peer/control/shapes.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
@@ -32,7 +32,13 @@ export function addLogs(program: Command, context: Context): void {
       try {
         for await (const piece of new LogStream(context, client, asked).pieces()) {
           if (json === true)
-            context.out(JSON.stringify({ attempt: piece.attempt, text: piece.text } satisfies Printed['logs']));
+            context.out(
+              JSON.stringify({
+                attempt: piece.attempt,
+                text: piece.text,
+                times: piece.times,
+              } satisfies Printed['logs']),
+            );
           else lines.add(piece);
         }
       } finally {
@@ -42,26 +48,31 @@ export function addLogs(program: Command, context: Context): void {
     });
 }
 
-/** Joins pieces, which may end anywhere, into lines. */
+/** Joins pieces, which may end anywhere, into lines. Each begins with its time on this PC's clock, if that is known. */
 class Lines {
   readonly #context: Context;
   #rest = '';
   #attempt = 0;
+  #time = '';
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  add({ attempt, text }: LogPiece): void {
+  add({ attempt, text, times }: LogPieceJson): void {
     if (attempt !== this.#attempt) this.end();
     this.#attempt = attempt;
+    const timeAt = new Map(times?.map(({ line, at }) => [line, `${new Date(at).toTimeString().slice(0, 8)}  `]));
     const lines = (this.#rest + text).split('\n');
-    this.#rest = lines.pop() ?? '';
-    for (const line of lines) this.#context.out(printable(line));
+    for (const [index, line] of lines.entries()) {
+      this.#time = timeAt.get(index) ?? this.#time;
+      if (index === lines.length - 1) this.#rest = line;
+      else this.#context.out(this.#time + printable(line));
+    }
   }
 
   end(): void {
-    if (this.#rest !== '') this.#context.out(printable(this.#rest));
-    this.#rest = '';
+    if (this.#rest !== '') this.#context.out(this.#time + printable(this.#rest));
+    [this.#rest, this.#time] = ['', ''];
   }
 }

@@ -1,21 +1,27 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { localTime } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { leftText } from '../../facts/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { isAlive } from '../start/alive.ts';
+import { duration } from '../values.ts';
 
 export function addPause(program: Command, context: Context): void {
   program
     .command('pause')
     .description('take no new tasks on this PC until `peer resume`; running attempts continue')
+    .option('--for <duration>', 'resume by itself after this time, such as 2h', duration)
     .option('--json', 'as JSON')
-    .addHelpText('after', '\nExample:\n  peer pause')
-    .action(async ({ json }: { readonly json?: boolean }) => {
-      await clientOf(context).takeWork('pause');
-      print<'pause'>(context, json, { paused: true }, 'paused: this PC takes no new tasks until `peer resume`');
+    .addHelpText('after', '\nExamples:\n  peer pause\n  peer pause --for 2h')
+    .action(async ({ json, for: forMs }: { readonly json?: boolean; readonly for?: number }) => {
+      const { until } = await clientOf(context).takeWork('pause', forMs);
+      const end = until === undefined ? '`peer resume`' : localTime(until);
+      print<'pause'>(context, json, { paused: true, until }, `paused: this PC takes no new tasks until ${end}`);
+      if (forMs !== undefined && until === undefined)
+        context.err('note: the running peer is an older version, which ignores --for: run `peer restart`');
     });
 }
 

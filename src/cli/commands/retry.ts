@@ -11,11 +11,14 @@ import { taskHere } from '../github/task-here.ts';
 import { withProgress } from '../output/progress.ts';
 import { printSubmitted } from '../output/submitted.ts';
 import { taskName } from '../output/task-name.ts';
-import { modelName, taskArgument, taskHandle } from '../values.ts';
+import { duration, modelName, money, taskArgument, taskHandle } from '../values.ts';
 
 interface Flags {
   readonly allowWorkflows?: boolean;
   readonly model?: string;
+  readonly budgetUsd?: number;
+  /** In milliseconds. */
+  readonly timeout?: number;
   readonly follow?: boolean;
   readonly json?: boolean;
 }
@@ -23,11 +26,13 @@ interface Flags {
 export function addRetry(program: Command, context: Context): void {
   program
     .command('retry')
-    .description('repeat a task that has ended, or tell its agent something while it works')
+    .description('continue a task that has failed, or repeat one that has ended')
     .argument('<id>', taskArgument, taskHandle)
     .argument('[words...]', 'what the agent should know, or - for standard input')
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--model <name>', 'continue with another model, such as opus', modelName)
+    .option('--budget-usd <amount>', 'what it may cost from now on (default: its budget again)', money)
+    .option('--timeout <duration>', 'how long an attempt may take from now on', duration)
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON')
     .addHelpText(
@@ -35,19 +40,24 @@ export function addRetry(program: Command, context: Context): void {
       `
 A task that failed continues from its saved work. Each retry uses a new branch,
 and an earlier pull request stays open. If only publishing failed, no agent runs
-again. If the task is worked on, its agent gets the words without starting
-again.
+again. To tell an agent something while it works, use \`peer answer\`.
 
 The number of a pull request means the newest follow-up on it that failed, if
 there is one. A follow-up stays on the branch of its pull request.
 
 Examples:
   peer retry 3f9a --follow
+  peer retry 3f9a --budget-usd 10 --timeout 2h --model opus
   peer retry 16 'Look in index.html.'`,
     )
-    .action(async (id: string, given: readonly string[], { allowWorkflows, model, ...flags }: Flags) => {
+    .action(async (id: string, given: readonly string[], { follow = false, json = false, timeout, ...more }: Flags) => {
       const words = given.length === 0 ? undefined : await textOf(context, given, 'words are');
-      await repeat(context, id, { allowWorkflows, ...(model && { model }), ...(words && { words }) }, flags);
+      await repeat(
+        context,
+        id,
+        { ...more, ...(timeout && { timeoutMs: timeout }), ...(words && { words }) },
+        { follow, json },
+      );
     });
 }
 

@@ -44,6 +44,8 @@ export const taskOptions = (command: Command): Command =>
 
 export function addSubmit(program: Command, context: Context): void {
   taskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
+    .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
+    .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
     .option('--requires <list>', 'only PCs with all these specialties may work on it', specialties)
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON; with --follow, one event a line and the task last')
@@ -56,6 +58,8 @@ Examples:
   peer submit https://github.com/acme/widgets/issues/7
   peer submit --prompt 'Fix the typo in the README' --repo ./my-repository
   peer submit --file task.md --requires backend,testing --timeout 30m
+  peer submit --here --prompt 'Finish the parser'
+  peer submit 7 --here --session
   git log -1 | peer submit --prompt -
 
 A task gets up to three attempts, each on another PC if one is free. Making no

@@ -28,18 +28,19 @@ export function addTasks(program: Command, context: Context): void {
 export function addTask(program: Command, context: Context): void {
   program
     .command('task')
-    .description('show one task: its bids, attempts, result and history')
+    .description('show one task: what happened, and what you can do')
     .argument('<id>', taskArgument, taskHandle)
+    .option('--verbose', 'also its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
-    .action(async (id: string, { json }: { json?: boolean }) => {
+    .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const { client } = connection;
       const [task, peers] = await Promise.all([client.task(await taskHere(context, client, id)), client.peers()]);
       if (json === true) return context.out(JSON.stringify(task));
       const others = task.result?.pullRequest == null ? [] : await client.tasks();
       const { describeTask } = await import('../output/describe-task.ts');
-      context.out(describeTask(task, namesOf(peers), context.columns, others));
+      context.out(describeTask(task, namesOf(peers), context.columns, others, verbose));
     });
 }
 

@@ -5,7 +5,7 @@ import type { TaskJson } from '../../facts/task-json.ts';
 import { isEnded, isUnbegun, namesOf, outcomeText, statusWord } from '../../facts/task-text.ts';
 import { whyItWaits } from '../../facts/why-it-waits.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { LogPiece } from '../../protocol/agent.ts';
+import type { LogPieceJson } from '../../peer/control/shapes.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 
@@ -37,7 +37,7 @@ export class LogStream {
   }
 
   /** @throws CliError if a part is not available, after yielding the rest. */
-  async *pieces(): AsyncGenerator<LogPiece> {
+  async *pieces(): AsyncGenerator<LogPieceJson> {
     const { id, follow } = this.#asked;
     await this.#choose();
     for (;;) {

@@ -60,7 +60,7 @@ function versionNote({ versions, names }: StatusJson): readonly string[] {
 }
 
 const describeUnavailable = ({ until, why }: NonNullable<PeerJson['unavailable']>): string =>
-  why.code === 'paused' ? 'paused' : `unavailable${until === null ? '' : ` until ${localTime(until)}`}`;
+  `${why.code === 'paused' ? 'paused' : 'unavailable'}${until === null ? '' : ` until ${localTime(until)}`}`;
 
 /** Below the table, which has no room for reasons and fixes. */
 const unavailableNotes = (peers: StatusJson['peers']): readonly string[] =>

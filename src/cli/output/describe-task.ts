@@ -17,26 +17,36 @@ import {
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { inParts, table, wrapLines } from './table.ts';
 
-/** What `peer task` prints. `others` are searched for follow-ups on its pull request. Pure. */
+/**
+ * What `peer task` prints: first what happened and what to do. `others` are searched for follow-ups on its pull request.
+ * `isVerbose` adds how the mesh has placed and saved it. Pure.
+ */
 export function describeTask(
   task: TaskJson,
   nameOf: Names,
   columns: number | null = null,
   others: readonly TaskJson[] = [],
+  isVerbose = true,
 ): string {
   const reason = endingText(task);
-  const facts = [...saidFacts(task), ...recordFacts(task, nameOf), ...taskFacts(task, nameOf)];
+  const facts = [
+    ...saidFacts(task),
+    ...taskFacts(task, nameOf),
+    workFact(task),
+    ...recordFacts(task, nameOf, isVerbose),
+  ];
   const tableOf = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
     rows.length === 0 ? [] : [table(head, rows, { columns, overflow: 'wrap' })];
   const fitted = (indent: number) => (line: string) => wrapLines(printable(line), columns, indent);
   return inParts(
     [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(fitted(0)),
     facts.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(fitted(11)),
-    tableOf(['BIDDER', 'SCORE', ''], task.bids.map(bidRow(nameOf))),
     tableOf(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
-    tableOf(['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''], task.attempts.flatMap(checkpointRows(task))),
     tableOf(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, others, nameOf)),
+    tableOf(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
+    tableOf(['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''], isVerbose ? task.attempts.flatMap(checkpointRows(task)) : []),
     withoutReasons(task)
+      .filter(({ event }) => isVerbose || (event !== 'checkpoint' && event !== 'moved'))
       .map(({ at, event, detail }) => `${exactTimeIn(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
       .map(fitted(25)),
   );
@@ -64,8 +74,15 @@ const exactTimeIn = (task: TaskJson, at: string): string =>
 const saidFacts = ({ question, answered }: TaskJson): readonly Fact[] =>
   partsOf(question ?? answered ?? '').said.map((line, index) => [index === 0 ? 'said' : '', line]);
 
+function workFact({ id, status, attempts, keptWork }: TaskJson): Fact {
+  const isSaved = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
+  const short = id.slice(0, 8);
+  const how = `\`peer diff ${short}\` shows it; \`peer checkout ${short}\` brings it into your clone`;
+  return ['work', isSaved || keptWork !== null || status === 'in-review' ? how : null];
+}
+
 /** What was submitted, and who keeps it. */
-function recordFacts(task: TaskJson, nameOf: Names): readonly Fact[] {
+function recordFacts(task: TaskJson, nameOf: Names, isVerbose: boolean): readonly Fact[] {
   const { key, round, createdAt, trigger, requires, requiresExplicit, requiresReason } = task;
   const facts: readonly Fact[] = [
     ['key', `${key}${round > 1 ? ` round ${round}` : ''}`],
@@ -85,7 +102,7 @@ function recordFacts(task: TaskJson, nameOf: Names): readonly Fact[] {
       requiresExplicit || requires.length === 0 ? 'requires' : 'prefers',
       `${requires.join(', ') || 'nothing'} (${requiresReason})`,
     ],
-    ['stored by', peersText(task.electors)],
+    ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
 }
 

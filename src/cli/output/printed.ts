@@ -29,7 +29,8 @@ export const printedSchemas = {
   members: membersSchema,
   /** `removed` is null if only the key was changed. */
   remove: removedSchema,
-  pause: z.object({ paused: z.literal(true) }),
+  /** `until`: when the pause ends by itself. */
+  pause: z.object({ paused: z.literal(true), until: z.string().optional() }),
   resume: z.object({ paused: z.literal(false) }),
   stop: z.object({ stopped: z.literal(true), pid: z.int() }),
   /** `hash`: the SHA-256 of the package. */
@@ -76,7 +77,25 @@ export const printedSchemas = {
     text: z.string().optional(),
     costUsd: z.number().nullable().optional(),
   }),
-  logs: z.object({ attempt: z.int(), text: z.string() }),
+  /** `times`: when lines of `text` were written, counted from 0. Each time holds until the next. */
+  logs: z.object({
+    attempt: z.int(),
+    text: z.string(),
+    times: z.array(z.object({ line: z.int(), at: z.string() })).optional(),
+  }),
+  /** `at`: when the work was saved or published. `base` is null if it is the parent of `commit`. */
+  diff: z.object({ id: z.string(), base: z.string().nullable(), commit: z.string(), at: z.string(), diff: z.string() }),
+  /** `branch` is null if a task was taken before it saved anything. `resume`: the command that continues its conversation. */
+  checkout: z.object({
+    id: z.string(),
+    branch: z.string().nullable(),
+    commit: z.string().nullable(),
+    at: z.string().nullable(),
+    switched: z.boolean(),
+    taken: z.boolean(),
+    resume: z.string().nullable(),
+  }),
+  skill: z.object({ skill: z.string() }),
   open: z.object({ id: z.string(), url: z.string() }),
   cancel: z.object({
     id: z.string(),

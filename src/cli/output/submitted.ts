@@ -78,8 +78,10 @@ function printEnded(context: Context, task: TaskJson, { follow, json }: Flags): 
 }
 
 /** The exit code of a command that waited for the task. */
-export const exitCodeOf = ({ state }: TaskJson): ExitCode =>
-  state === 'failed' || state === 'cancelled' ? ExitCodes[state] : ExitCodes.done;
+export function exitCodeOf({ state, resolution }: TaskJson): ExitCode {
+  if (resolution?.state === 'taken') return ExitCodes.cancelled;
+  return state === 'failed' || state === 'cancelled' ? ExitCodes[state] : ExitCodes.done;
+}
 
 function submissionJson(
   { id, key, state, stalled, electors }: TaskJson,

@@ -32,6 +32,8 @@ export function onKey(state: State, key: string): State {
       return show(state, state.view === 'help' ? 'overview' : 'help');
     case 'l':
       return state.pane === 'tasks' && selectedTask(state) !== null ? show(state, 'log') : state;
+    case 'd':
+      return state.pane === 'tasks' && selectedTask(state) !== null ? show(state, 'diff') : state;
     case 'o':
       // With an address it is opened, which is not for this function to do.
       return state.pane === 'tasks' ? { ...state, notice: 'it has neither a pull request nor an issue yet' } : state;

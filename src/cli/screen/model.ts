@@ -23,6 +23,7 @@ export type Input =
     }
   /** Why there is no log, or no more. */
   | { readonly type: 'no-log'; readonly task: string; readonly attempt: number; readonly reason: string }
+  | { readonly type: 'diff'; readonly task: string; readonly lines: readonly string[] }
   | { readonly type: 'size'; readonly columns: number; readonly rows: number }
   | { readonly type: 'time'; readonly nowMs: number }
   | { readonly type: 'notice'; readonly text: string }
@@ -37,6 +38,7 @@ export function initialState(status: StatusJson, { columns, rows }: Size, nowMs:
   return inSight(
     withRows({
       ...{ columns, rows, nowMs, clockMs: nowMs, stale: null, mesh: status, tasks: byId(status.tasks), log: null },
+      diff: null,
       ...{ view: 'overview', pane: 'tasks', cursors: { tasks: atStart, peers: atStart } },
       ...{ filters: { tasks: '', peers: '' }, isTyping: false, scroll: null, attempt: null, notice: null },
       ...{ isFollowing: true, pressedMs: nowMs, groups: [] },
@@ -74,6 +76,8 @@ function changed(state: State, input: Input): State {
     }
     case 'no-log':
       return { ...state, log: { ...logFor(state, input), note: input.reason } };
+    case 'diff':
+      return { ...state, diff: input };
     case 'size':
       return { ...state, columns: input.columns, rows: input.rows };
     case 'time':

@@ -1,11 +1,12 @@
 import { wrap } from '../../base/width.ts';
 import { type State, selectedPeer, selectedTask } from './state.ts';
 import { historyLines, peerRowStory, taskStory } from './story.ts';
-import { type Line, span } from './terminal/text.ts';
+import { type Line, type Style, span } from './terminal/text.ts';
 
-/** The views that fill the screen and are read from their first line: a story, and the help. */
+/** The views that fill the screen and are read from their first line: a story, a diff, and the help. */
 export function pageLines(state: State): readonly Line[] {
   if (state.view === 'help') return helpLines(state.columns);
+  if (state.view === 'diff') return diffLines(state);
   const most = Number.POSITIVE_INFINITY;
   if (state.pane === 'peers') {
     const row = selectedPeer(state);
@@ -20,6 +21,22 @@ export function pageLines(state: State): readonly Line[] {
   ];
 }
 
+function diffLines(state: State): readonly Line[] {
+  if (state.diff === null || state.diff.task !== selectedTask(state)?.id) return [[span(' …', 'dim')]];
+  const [note = '', ...lines] = state.diff.lines;
+  return [
+    ...wrap(span(note).text, Math.max(10, state.columns - 1)).map((part): Line => [span(` ${part}`, 'dim')]),
+    ...lines.map((line): Line => [span(` ${line}`, ...diffStyles(line))]),
+  ];
+}
+
+/** Green is hard to read on white, so added lines are bold. */
+function diffStyles(line: string): readonly Style[] {
+  if (line.startsWith('diff ')) return ['inverse'];
+  if (line.startsWith('@@')) return ['dim'];
+  return line.startsWith('-') ? ['red'] : line.startsWith('+') ? ['bold'] : [];
+}
+
 const keys: readonly (readonly [keys: string, what: string])[] = [
   ['↑ ↓  j k', 'move'],
   ['PgUp PgDn', 'move by a page'],
@@ -27,6 +44,7 @@ const keys: readonly (readonly [keys: string, what: string])[] = [
   ['Tab', 'between the tasks and the PCs'],
   ['Enter', 'everything about the selected task or PC'],
   ['l', "the log of the task's agent; ← → other attempts"],
+  ['d', 'what its agent has changed'],
   ['o', 'open its pull request or issue in the browser'],
   ['/', 'show only what matches'],
   ['Esc', 'back; show everything again; follow the work'],

@@ -2,10 +2,11 @@ import type { StatusJson } from '../../peer/control/shapes.ts';
 import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
+import { DiffFeed } from './diff-feed.ts';
 import { type Effect, effectOf } from './keys.ts';
 import { type Input, initialState, step } from './model.ts';
 import { Reach } from './reach.ts';
-import { wantedLog } from './state.ts';
+import { wantedDiff, wantedLog } from './state.ts';
 import { StatusFeed } from './status-feed.ts';
 import { abilitiesOf, Terminal } from './terminal/terminal.ts';
 import { screenLines } from './view.ts';
@@ -29,13 +30,14 @@ export async function showScreen(connection: MeshConnection, status: StatusJson,
     });
   }
   try {
-    await untilQuit(reach, status, terminal, env);
+    await untilQuit(reach, status, terminal, context);
   } finally {
     terminal.close();
   }
 }
 
-async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, env: Context['env']): Promise<void> {
+async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, context: Context): Promise<void> {
+  const { env } = context;
   let state = initialState(status, terminal.size, Date.now());
   let frame: NodeJS.Timeout | undefined;
   const paint = (): void => {
@@ -46,9 +48,14 @@ async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, e
   const update = (input: Input): void => {
     state = step(state, input);
     feed.want(wantedLog(state));
+    diffs.want(wantedDiff(state));
     frame ??= setTimeout(paint, frameMs);
   };
   const feed = new StatusFeed(reach.client, update);
+  const diffs = new DiffFeed(
+    async (task) => (await import('../work/diff.ts')).diffOf(context, reach.client, task),
+    update,
+  );
   const resize = (): void => {
     terminal.clear();
     update({ type: 'size', ...terminal.size });

@@ -9,7 +9,7 @@ import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';
 /** `story`: all about the selected task, or PC. */
-export type View = 'overview' | 'story' | 'log' | 'help';
+export type View = 'overview' | 'story' | 'log' | 'diff' | 'help';
 
 export interface State {
   readonly columns: number;
@@ -23,6 +23,8 @@ export interface State {
   readonly mesh: PeersJson;
   readonly tasks: ReadonlyMap<string, TaskJson>;
   readonly log: Log | null;
+  /** What the agent of a task has changed, after a first line that says how old that is. */
+  readonly diff: { readonly task: string; readonly lines: readonly string[] } | null;
 
   readonly view: View;
   readonly pane: Pane;
@@ -61,6 +63,8 @@ export function wantedLog(state: State): { readonly task: string; readonly attem
     ? { task: task.id, attempt: state.attempt ?? task.attempt }
     : null;
 }
+
+export const wantedDiff = (state: State): TaskJson | null => (state.view === 'diff' ? selectedTask(state) : null);
 
 /** The wanted log as far as it is here. */
 export function shownLog(state: State): Log | null {

@@ -39,7 +39,7 @@ function headLine(state: State): Line {
     const where = attempt === 0 ? 'no attempt yet' : `attempt ${attempt} on ${state.nameOf(worker)}`;
     return [span(` ${where} · `), span(state.titleOf(task), 'bold')];
   }
-  if (view === 'story') return [span(' '), span(storyTitle(state), 'bold')];
+  if (view === 'story' || view === 'diff') return [span(' '), span(storyTitle(state), 'bold')];
   return [span(` ${mesh.mesh}`, 'bold'), span(summaryText(state))];
 }
 
@@ -54,9 +54,10 @@ function summaryText({ mesh, tasks }: State): string {
 
 /** Keys and what they do, the most useful first: those that have no room are left out. */
 const hints: Readonly<Record<Exclude<View, 'overview'> | Pane, readonly string[]>> = {
-  tasks: ['? help', 'q quit', 'Enter details', 'l log', '/ filter', 'Tab PCs', 'o browser'],
+  tasks: ['? help', 'q quit', 'Enter details', 'l log', '/ filter', 'Tab PCs', 'd diff', 'o browser'],
   peers: ['? help', 'q quit', 'Enter details', '/ filter', 'Tab tasks'],
-  story: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'o browser'],
+  story: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'd diff', 'o browser'],
+  diff: ['Esc back', 'q quit', '↑↓ scroll', 'l log'],
   log: ['Esc back', 'q quit', '↑↓ scroll', 'G follow', '←→ attempt'],
   help: ['Esc back', 'q quit', '↑↓ scroll'],
 };

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   type BlobId,
   blobIdSchema,
@@ -22,6 +23,9 @@ export interface CopiesParts {
   readonly takes: (task: TaskId, blob: BlobId, from: PeerId) => Promise<boolean>;
   readonly log: (event: string, facts: Readonly<Record<string, unknown>>) => void;
 }
+
+/** An elector refuses a copy until the task's record has reached it. */
+const sharePausesMs = [0, 500, 2_000];
 
 /** Sends checkpoints to electors, fetches them, and stores copies for other peers. */
 export class Copies {
@@ -80,6 +84,24 @@ export class Copies {
       await Promise.all(copying);
     }
     onHolders([...holders].sort(byText), true);
+  }
+
+  /**
+   * Stores a person's work, and copies it to these peers. Returns the others that have it.
+   * @throws CheckpointError if the file does not have that hash, or the disk is full.
+   */
+  async share(task: TaskId, blob: BlobId, file: string, to: readonly PeerId[]): Promise<readonly PeerId[]> {
+    const path = await this.#parts.folder.receive(task, blob, contentOf(file));
+    const copying = to
+      .filter((peer) => peer !== this.#parts.self)
+      .map(async (peer) => {
+        for (const pauseMs of sharePausesMs) {
+          await delay(pauseMs);
+          if (await this.#sendCopy(peer, task, blob, path)) return [peer];
+        }
+        return [];
+      });
+    return (await Promise.all(copying)).flat();
   }
 
   /** Accepts a copy. If it is already here, returns at once so that the sender can stop. */

@@ -2,20 +2,19 @@ import { randomBytes } from 'node:crypto';
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { peerPid } from '../../base/process-context.ts';
+import { isoTime } from '../../facts/cause-text.ts';
 import { type CostRow, type CostsJson, costsQuerySchema, knownCosts } from '../../facts/costs.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { type Draft, ownDraftSchema } from '../../protocol/record.ts';
+import { type Draft, handoverOf, ownDraftSchema } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
-import { hostIdSchema, type PeerId, type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import { type TaskId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { pullIn } from '../../protocol/values/task-key.ts';
-import type { Reply, TaskView } from '../core/step/io.ts';
+import type { TaskView } from '../core/step/io.ts';
 import type { Log } from '../driver.ts';
 import type { PeerService } from '../service.ts';
-import { until } from '../until.ts';
 import { bodyOf, ControlError, type ControlErrorCode, firstProblem } from './errors.ts';
 import { eventStream } from './events.ts';
-import { foreseenStall } from './foreseen.ts';
 import { knownJson, nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
 import {
   describeCandidates,
@@ -24,18 +23,23 @@ import {
   findTask,
   findTaskToCancel,
   findTaskToRetry,
-  taskOf,
 } from './lookup.ts';
 import { metricsText, metricsType } from './metrics.ts';
-import { type ErrorJson, logQuerySchema, retrySchema, type TaskRequest, taskRequestSchema } from './shapes.ts';
-import { submissionSchema } from './submission.ts';
+import {
+  type ErrorJson,
+  logQuerySchema,
+  pauseSchema,
+  retrySchema,
+  type TaskRequest,
+  taskRequestSchema,
+} from './shapes.ts';
+import { type Noted, ownPath, submissionSchema, submitted } from './submission.ts';
 import { notWatching, type Watching, watchRoutes } from './watches.ts';
+import { workRoutes } from './work.ts';
 
 /** A prompt of 64 KiB can be several times longer once it is escaped. */
 const maxBodyBytes = 1024 * 1024;
 const logPieceBytes = 256 * 1024;
-
-const knownMs = 5_000;
 
 export const Status = {
   'bad-request': 400,
@@ -64,8 +68,8 @@ export interface Extras {
   readonly watching: Watching;
   /** What agents have cost, as far as this PC remembers it. Null: only what the known tasks say. */
   readonly costs: (() => readonly CostRow[]) | null;
-  /** Lets the next start know that a person has paused this PC. */
-  readonly keepPause: (isPaused: boolean) => Promise<void>;
+  /** Lets the next start know that a person has paused this PC, and until when. */
+  readonly keepPause: (isPaused: boolean, until?: WallMs) => Promise<void>;
 }
 
 /** For the temporary client that a command starts if no peer runs on this PC. */
@@ -126,7 +130,10 @@ export function controlApp(
     const body = await bodyOf(c);
     if (typeof body === 'object' && body !== null && 'draft' in body) {
       const given = submissionSchema.safeParse(body);
-      return given.success ? submit(c, service, given.data) : failure(c, 'bad-request', firstProblem(given.error));
+      if (!given.success) return failure(c, 'bad-request', firstProblem(given.error));
+      if (handoverOf(given.data.draft) !== null)
+        return failure(c, 'bad-request', 'use `peer submit --here` for a handover');
+      return submit(c, service, given.data);
     }
     const request = taskRequestSchema.safeParse(body);
     if (!request.success) return failure(c, 'bad-request', firstProblem(request.error));
@@ -174,11 +181,11 @@ export function controlApp(
           'it ended too long ago, and its prompt is no longer stored: submit it with --again',
         );
       const { id } = task.view.task;
-      const { answer, words = answer, allowWorkflows, model } = body.data;
+      const { answer, words = answer, allowWorkflows, model, budgetUsd, timeoutMs } = body.data;
       const next = body.data.words === undefined ? null : nextAtWork(service, task);
       const atWork = isTerminal(task.view.state) ? next : id;
       if (atWork !== null) {
-        if (words === undefined || allowWorkflows || model !== undefined)
+        if (words === undefined || allowWorkflows || (model ?? budgetUsd ?? timeoutMs) !== undefined)
           return failure(c, 'conflict', 'the task has not ended: there is nothing to retry');
         const reply = await say(service, atWork, words);
         if (reply !== null) return submitted(c, service, reply);
@@ -189,9 +196,12 @@ export function controlApp(
     return withTask(c, service, retry, findTaskToRetry);
   });
   app.post('/api/pause', async (c) => {
-    const reply = await service.command({ type: 'pause' });
-    await keepPause(true);
-    return c.json(reply);
+    const body = pauseSchema.safeParse((await bodyOf(c)) ?? {});
+    if (!body.success) return failure(c, 'bad-request', firstProblem(body.error));
+    const until = body.data.forMs === undefined ? undefined : wallMs(Date.now() + body.data.forMs);
+    const reply = await service.command({ type: 'pause', ...(until && { until }) });
+    await keepPause(true, until);
+    return c.json({ ...reply, ...(until && { until: isoTime(until) }) });
   });
   app.post('/api/resume', async (c) => {
     await keepPause(false);
@@ -212,6 +222,7 @@ export function controlApp(
     return failure(c, 'internal', "internal error: see the peer's log");
   });
   watchRoutes(app, service, watching);
+  workRoutes(app, service);
   extend(app);
   return app;
 }
@@ -274,12 +285,6 @@ async function submit(c: Context, service: PeerService, { draft, again, notes = 
   return submitted(c, service, reply, notes);
 }
 
-/** A path refers to the PC whose peer receives the submission. */
-const ownPath = (draft: Draft, self: PeerId): Draft =>
-  draft.repository.type === 'path'
-    ? { ...draft, repository: { ...draft.repository, host: hostIdSchema.parse(self) } }
-    : draft;
-
 export function failure(
   c: Context,
   code: keyof typeof Status,
@@ -322,11 +327,6 @@ function withTask(
   }
 }
 
-interface Noted {
-  readonly type: 'noted' | 'note-pending';
-  readonly task: TaskId;
-}
-
 /** Passes a person's words on to the agent that works on the task. Null if the task has ended. */
 async function say(service: PeerService, task: TaskId, text: string): Promise<Noted | null> {
   const note = { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
@@ -350,34 +350,11 @@ const unheard = {
   outdated: 'one of the PCs that store the task runs an older version: update it, or retry the task when it has ended',
 } as const;
 
-/** `meant`: the task that the person named, if there is one. A refusal shows it. */
-async function submitted(
-  c: Context,
-  service: PeerService,
-  reply: Reply | Noted,
-  notes: readonly string[] = [],
-  meant: FoundTask | null = null,
-): Promise<Response> {
-  const task = 'task' in reply ? await known(service, reply.task) : meant;
-  const view = task === null ? {} : { view: knownJson(service.view(), foreseen(task, service)) };
-  const body = { ...reply, ...view, ...(notes.length > 0 && { notes }) };
-  return c.json(body, reply.type === 'submitted' ? 201 : 200);
-}
-
-const foreseen = (task: FoundTask, service: PeerService): FoundTask =>
-  task.type === 'found'
-    ? { ...task, view: { ...task.view, stalled: foreseenStall(task.view, service.view().peers()) } }
-    : task;
-
-/** If another peer submitted the task for this client, its record may not have arrived yet. */
-async function known(service: PeerService, id: TaskId): Promise<FoundTask | null> {
-  await until(service, () => taskOf(service.view(), id) !== null, knownMs);
-  return taskOf(service.view(), id);
-}
-
 async function logPiece(c: Context, service: PeerService, task: TaskId): Promise<Response> {
   const query = logQuerySchema.safeParse(c.req.query());
   if (!query.success) return failure(c, 'bad-request', firstProblem(query.error));
   const { attempt = null, offset } = query.data;
-  return c.json(await service.log({ task, attempt, offset, limitBytes: logPieceBytes }));
+  const piece = await service.log({ task, attempt, offset, limitBytes: logPieceBytes });
+  const times = 'times' in piece ? piece.times?.map(({ line, at }) => ({ line, at: isoTime(at) })) : undefined;
+  return c.json({ ...piece, times });
 }

@@ -7,7 +7,6 @@ import { parseJson } from '../../base/parse-json.ts';
 import type { CostsJson } from '../../facts/costs.ts';
 import { withStatuses } from '../../facts/status.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import type { LogPiece } from '../../protocol/agent.ts';
 import type { HomeError } from '../home/errors.ts';
 import { notAFolder } from '../home/home.ts';
 import { ControlError } from './errors.ts';
@@ -15,6 +14,7 @@ import type {
   AdoptReply,
   CancelReply,
   DismissReply,
+  LogReply,
   NodeJson,
   PageLink,
   PeersJson,
@@ -123,7 +123,7 @@ export class ControlClient {
   }
 
   /** A piece of an attempt's log from `offset`, in bytes. If `attempt` is null, the latest. */
-  async log(id: string, attempt: number | null, offset: number): Promise<LogPiece | { readonly unavailable: string }> {
+  async log(id: string, attempt: number | null, offset: number): Promise<LogReply> {
     const query = new URLSearchParams({ offset: `${offset}`, ...(attempt !== null && { attempt: `${attempt}` }) });
     return this.ask(`${taskPath(id)}/log?${query}`, (await shapes()).logReplySchema);
   }
@@ -153,8 +153,9 @@ export class ControlClient {
   }
 
   /** `pause`: the peer takes no more work until `resume`, which also forgets its usage limits. */
-  async takeWork(whether: 'pause' | 'resume'): Promise<void> {
-    await this.ask(`/api/${whether}`, (await shapes()).workReplySchema, { method: 'POST' });
+  async takeWork(whether: 'pause' | 'resume', forMs?: number): Promise<{ readonly until?: string | undefined }> {
+    const body = forMs === undefined ? undefined : { forMs };
+    return this.ask(`/api/${whether}`, (await shapes()).workReplySchema, { method: 'POST', body });
   }
 
   /** Asks the peer to hand over its work and stop. This resolves before the peer has done so. */

@@ -60,3 +60,10 @@ export function firstProblem(error: z.ZodError): string {
   const field = issue === undefined || issue.path.length === 0 ? 'the body' : issue.path.join('.');
   return `${field}: ${(issue?.message ?? 'malformed').replace(/\s+/g, ' ')}`;
 }
+
+/** @throws ControlError `bad-request` */
+export function checked<T>(schema: z.ZodType<T>, body: unknown): T {
+  const parsed = schema.safeParse(body);
+  if (!parsed.success) throw new ControlError('bad-request', firstProblem(parsed.error));
+  return parsed.data;
+}

@@ -275,6 +275,7 @@ const attemptJson = (
   endedAt: maybeIso(attempt.endedAt),
   outcome: attempt.outcome?.type ?? null,
   reason: attempt.outcome && reasonOf(attempt.outcome),
+  ...(attempt.outcome?.type === 'failed' && attempt.outcome.takenBy !== undefined && { taken: true as const }),
   keptIn: (attempt.outcome?.type === 'failed' ? attempt.outcome.keptIn : null) ?? null,
   costUsd: attempt.endedAt === null ? costNow : attempt.costUsd,
   agent: attempt.agent ?? null,

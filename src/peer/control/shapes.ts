@@ -105,6 +105,9 @@ export const logQuerySchema = z.object({
 /** What the next round gets that the last one did not have. */
 export const retrySchema = z.strictObject({
   allowWorkflows: z.boolean().default(false),
+  /** What the next round may cost, and how long each of its attempts may take. Absent: as in the last round. */
+  budgetUsd: budgetSchema.exactOptional(),
+  timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
   model: modelSchema.exactOptional(),
   /** The answer to the agent's question, or words for the agent that works now. */
   answer: text(Limits.answer).exactOptional(),
@@ -159,11 +162,24 @@ export const adoptReplySchema = z.discriminatedUnion('type', [
 export type AdoptReply = z.infer<typeof adoptReplySchema>;
 
 export const logReplySchema = z.union([
-  z.object({ attempt: z.int(), text: z.string(), nextOffset: z.int(), end: z.boolean() }),
+  z.object({
+    attempt: z.int(),
+    text: z.string(),
+    nextOffset: z.int(),
+    end: z.boolean(),
+    /** When lines of `text` were written, counted from 0. Each time holds until the next. */
+    times: z.array(z.object({ line: z.int(), at: time })).optional(),
+  }),
   z.object({ unavailable: z.string() }),
 ]);
 
-export const workReplySchema = z.object({ type: z.enum(['paused', 'resumed']) });
+export type LogReply = z.infer<typeof logReplySchema>;
+export type LogPieceJson = Exclude<LogReply, { unavailable: string }>;
+
+/** `forMs`: the pause ends by itself after this time. */
+export const pauseSchema = z.object({ forMs: z.int().min(1_000).max(Limits.timerMs).exactOptional() });
+
+export const workReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: time.optional() });
 
 export const healthSchema = z.object({ status: z.enum(['ok', 'stopping']), peer: peerIdSchema });
 

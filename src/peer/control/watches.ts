@@ -1,11 +1,10 @@
 import type { Hono } from 'hono';
-import type { z } from 'zod';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { until } from '../until.ts';
-import { bodyOf, ControlError, firstProblem } from './errors.ts';
+import { bodyOf, ControlError, checked } from './errors.ts';
 import {
   unwatchRequestSchema,
   type WatchesJson,
@@ -100,10 +99,4 @@ async function addWatch(service: PeerService, watching: Watching, request: Watch
   const submitted = request.backlog ? await watching.submitBacklog(watch) : { backlog: [], notes: [] };
   const view = watchOf(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
   return { watch: watchJson(view, watching), ...submitted, notes: [...notes, ...submitted.notes] };
-}
-
-function checked<T>(schema: z.ZodType<T>, body: unknown): T {
-  const parsed = schema.safeParse(body);
-  if (!parsed.success) throw new ControlError('bad-request', firstProblem(parsed.error));
-  return parsed.data;
 }

@@ -141,6 +141,8 @@ export class Core {
         return requests.cancel(id, command.task, command.reason, step);
       case 'note':
         return requests.note(id, command.task, command.note, step);
+      case 'take':
+        return requests.take(id, command.task, command.by, step);
       case 'adopt':
         return generations.adopt(id, command.task, step);
       case 'spend':
@@ -148,7 +150,7 @@ export class Core {
         this.#machines.worker.handOver(step);
         return step.reply(id, { type: 'spent' });
       case 'pause':
-        bidder.pause();
+        bidder.pause(command.until ?? null);
         return step.reply(id, { type: 'paused' });
       case 'resume':
         bidder.resume(step);

@@ -80,6 +80,8 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
     case 'note':
       seats.onNote(from, message, step);
       return leaders.consider(message.task, step);
+    case 'take':
+      return worker.onTake(message, step);
     case 'note-answer':
       return requests.onNoteAnswer(message, step);
     case 'cancel-answer':

@@ -1,5 +1,6 @@
 import { liveLease } from '../../election/acceptor.ts';
 import { majorityOf } from '../../election/majority.ts';
+import { handoverOf } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../protocol/state.ts';
 import { compareMaybeStamps } from '../../protocol/summary.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
@@ -123,8 +124,8 @@ export class Pruning {
   }
 
   /** The saved work of a failed task is kept for as long as a retry can continue from it. */
-  #considerWork({ task: { id }, state }: Entry, step: Step): void {
-    if (!isWorkLeft(state) || state.checkpoint === null || this.#cleared.has(id)) return;
+  #considerWork({ task: { id, body }, state }: Entry, step: Step): void {
+    if (!isWorkLeft(state) || (state.checkpoint ?? handoverOf(body)) === null || this.#cleared.has(id)) return;
     const { catalogue, config } = this.#parts;
     if (isWorkKept(id, catalogue, step, config.timing)) return;
     this.#cleared.add(id);

@@ -1,6 +1,7 @@
 import { majorityOf } from '../../election/majority.ts';
 import type { Fate } from '../../protocol/agent.ts';
 import { generationOf } from '../../protocol/generation.ts';
+import { handoverOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { dayOf } from '../../protocol/values/days.ts';
@@ -167,7 +168,9 @@ export class CoreView {
     const isExpected = states.some(
       ({ checkpoint, attempts }) => checkpoint?.blob === blob || attempts.some(({ worker }) => worker === from),
     );
-    return isExpected && this.keepsWork(id);
+    const body = catalogue.get(id)?.task.body;
+    const isHandover = body !== undefined && handoverOf(body)?.blob === blob;
+    return (isExpected || isHandover) && this.keepsWork(id);
   }
 
   /** Whether checkpoints of the task are still needed. */

@@ -29,6 +29,8 @@ export const Limits = {
   levels: 32,
   /** A piece of an attempt's log in one message. Each byte that is not valid text becomes three. */
   logPiece: 256 * 1024,
+  /** How many times such a piece has: one for each second of nine hours. */
+  logTimes: 32_768,
   title: 500,
   line: 500,
   reason: 2_000,

@@ -1,6 +1,6 @@
 import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { AttemptLogs } from '../../../src/agents/attempt/attempt-log.ts';
 import type { LogPiece } from '../../../src/protocol/agent.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
@@ -20,11 +20,29 @@ const read = async (offset: number, limitBytes = 1_000, attempt = 1): Promise<Lo
   return piece;
 };
 
+test('each piece of a log says when its lines were written', async () => {
+  const log = logs.open(task, 1);
+  vi.useFakeTimers({ toFake: ['Date'], now: 5_000 });
+  for (const line of ['one', 'two']) log.write(line);
+  vi.setSystemTime(9_000);
+  log.write('three');
+  vi.useRealTimers();
+  log.close();
+  const times = [
+    { line: 0, at: 5_000 },
+    { line: 1, at: 9_000 },
+  ];
+  expect(await logs.read({ task, attempt: 1, offset: 4, limitBytes: 100 })).toMatchObject({
+    text: 'two\nthree\n',
+    times,
+  });
+});
+
 test('a log is read while it grows, and says when it has ended', async () => {
   const log = logs.open(task, 1);
   log.write('one');
   const first = await read(0);
-  expect(first).toEqual({ attempt: 1, text: 'one\n', nextOffset: 4, end: false });
+  expect(first).toMatchObject({ attempt: 1, text: 'one\n', nextOffset: 4, end: false });
   expect(await read(first.nextOffset)).toMatchObject({ text: '', nextOffset: 4, end: false });
   log.write('two');
   log.close();

@@ -100,6 +100,11 @@ export class FakeService implements PeerService, View {
     for (const view of views) this.views.set(view.task.id, view);
   }
 
+  copies: PeerService['copies'] = {
+    fetch: () => Promise.reject(new Error('nothing is saved')),
+    share: async () => [],
+  };
+
   view(): View {
     return this;
   }

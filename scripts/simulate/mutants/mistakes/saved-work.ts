@@ -34,7 +34,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/saved-work.ts',
-        find: 'if (checkpoint === null) return task.body.savedWork ?? null;',
+        find: 'if (checkpoint === null) return task.body.savedWork ?? handedOverWork({ task, state });',
         replace: 'if (checkpoint === null) return null;',
       },
     ],

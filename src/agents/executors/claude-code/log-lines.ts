@@ -1,6 +1,6 @@
 import { resultLines } from '../cli/output.ts';
 import type { Block, ClaudeEvent } from './events.ts';
-import { describeInput } from './tool-uses.ts';
+import { changedLines, describeInput } from './tool-uses.ts';
 
 /** Formats an event for people: the model's text, each tool call and its result. */
 export function logLines(event: ClaudeEvent, cwd: string): readonly string[] {
@@ -21,7 +21,9 @@ export function logLines(event: ClaudeEvent, cwd: string): readonly string[] {
 
 function saidIn({ type, text = '', name, input = {} }: Block, cwd: string): readonly string[] {
   if (type === 'text') return text.split('\n');
-  return type === 'tool_use' && name !== undefined ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd()] : [];
+  return type === 'tool_use' && name !== undefined
+    ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd(), ...changedLines(input)]
+    : [];
 }
 
 const answeredIn = ({ type, content }: Block): readonly string[] =>

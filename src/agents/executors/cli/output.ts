@@ -25,10 +25,27 @@ export const denied = (tool: string, detail: string): ExecutorEvent => ({
 
 /** The result of a tool, for the log. */
 export function resultLines(text: string): readonly string[] {
-  const lines = clip(text, mostResult.characters).trimEnd().split('\n');
-  const left = lines.length - mostResult.lines;
-  const shown = lines.slice(0, mostResult.lines).map((line) => `  ${line}`);
-  return left > 0 ? [...shown, `  (${left} more lines)`] : shown;
+  return shortened(text.trimEnd().split('\n')).map((line) => `  ${line}`);
+}
+
+/** An edit as its changed lines, for the log. */
+export function editLines(before: string, after: string): readonly string[] {
+  const [old, fresh] = [linesOf(before), linesOf(after)];
+  // Tools need some lines around the change to find its place.
+  while (old.length > 0 && old[0] === fresh[0]) for (const lines of [old, fresh]) lines.shift();
+  while (old.length > 0 && old.at(-1) === fresh.at(-1)) for (const lines of [old, fresh]) lines.pop();
+  return [...shortened(old.map((line) => `- ${line}`)), ...shortened(fresh.map((line) => `+ ${line}`))].map(
+    (line) => `  ${line}`,
+  );
+}
+
+const linesOf = (text: string): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));
+
+/** Says how much is left out. */
+function shortened(lines: readonly string[]): readonly string[] {
+  const shown = clip(lines.slice(0, mostResult.lines).join('\n'), mostResult.characters).split('\n');
+  const left = lines.length - shown.length;
+  return left > 0 ? [...shown, `(${left} more lines)`] : shown.slice(0, lines.length);
 }
 
 /** Relative to the agent's folder, if the path is in it. */

@@ -1,3 +1,4 @@
+import { tokensIn } from '../../../base/secrets/formats.ts';
 import type { Form } from '../../../base/secrets/search.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
@@ -22,6 +23,8 @@ export interface LentFile {
 
 export interface LeakSearch {
   readonly lent?: readonly LentFile[] | undefined;
+  /** Also reports tokens that this process does not know, by their format. */
+  readonly byFormat?: boolean;
   readonly gitDir: string;
   readonly commit: CommitId;
   /** Commits of the remote repository. What they contain is not news. */
@@ -33,8 +36,15 @@ export interface LeakSearch {
  * The known secrets in everything that a commit adds: the contents and names of files, and messages, also those of the
  * commits before it. A secret that the repository contains already is not the agent's fault. Tests use such values.
  */
-export async function findLeaks({ gitDir, commit, known, lent = [], signal }: LeakSearch): Promise<readonly Leak[]> {
-  if (secrets.isEmpty && lent.length === 0) return [];
+export async function findLeaks({
+  gitDir,
+  commit,
+  known,
+  lent = [],
+  byFormat = false,
+  signal,
+}: LeakSearch): Promise<readonly Leak[]> {
+  if (secrets.isEmpty && lent.length === 0 && !byFormat) return [];
   const options: GitOptions = { gitDir, signal };
   const { stdout } = await git(['rev-list', '--objects', commit, ...known.map((one) => `^${one}`)], options);
   if (stdout === '') return [];
@@ -47,7 +57,8 @@ export async function findLeaks({ gitDir, commit, known, lent = [], signal }: Le
   );
   const found = new Map<string, Form & Leak>();
   const reader = new ObjectReader(({ id, type }, text) => {
-    for (const form of secrets.in(text)) {
+    const tokens = byFormat ? tokensIn(text).map((token) => ({ name: 'a token or a key', text: token })) : [];
+    for (const form of [...secrets.in(text), ...tokens]) {
       const place = placeOf(type, paths.get(id) ?? '');
       found.set(`${form.name} ${place}`, { ...form, secret: form.name, place });
     }

@@ -240,7 +240,8 @@ export class Supervision {
     const { outcome, costUsd, attempt, agent } = message;
     const saved = this.#tenure.state.attempts.find(({ number }) => number === attempt)?.checkpoints ?? [];
     const isUnbegun = outcome.type === 'refused' && costUsd === null && saved.length === 0;
-    const wasInterrupted = outcome.type === 'quota' || outcome.type === 'drained';
+    const isTaken = outcome.type === 'failed' && outcome.takenBy !== undefined;
+    const wasInterrupted = outcome.type === 'quota' || outcome.type === 'drained' || isTaken;
     const word = isUnbegun ? 'did not start' : wasInterrupted ? 'was interrupted' : outcome.type;
     const question = outcome.type === 'failed' ? outcome.question : undefined;
     const failed = 'reason' in outcome ? `${word}: ${outcome.reason}` : word;

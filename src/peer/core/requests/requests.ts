@@ -1,6 +1,6 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import type { Draft } from '../../../protocol/record.ts';
-import { endOf, isTerminal } from '../../../protocol/state.ts';
+import { type Draft, encodeDraft } from '../../../protocol/record.ts';
+import { activePhase, endOf, isTerminal } from '../../../protocol/state.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -61,6 +61,13 @@ export class Requests {
 
   note(id: CommandId, task: TaskId, note: Note, step: Step): void {
     this.#askElectors({ type: 'note', id, task, note }, step);
+  }
+
+  take(id: CommandId, task: TaskId, by: string, step: Step): void {
+    const state = this.#catalogue.get(task)?.state;
+    const active = state === undefined ? null : activePhase(state);
+    if (active !== null) step.send(active.worker, { type: 'take', task, attempt: active.attempt, by });
+    step.reply(id, { type: 'take-sent' });
   }
 
   #askElectors(wish: Wish, step: Step): void {
@@ -151,7 +158,8 @@ export class Requests {
           note: asked.note,
         });
       case 'submit':
-        if (peer !== null) step.send(peer, { type: 'submit', request: key, draft: asked.draft, again: asked.again });
+        if (peer !== null)
+          step.send(peer, { type: 'submit', request: key, draft: encodeDraft(asked.draft), again: asked.again });
     }
   }
 

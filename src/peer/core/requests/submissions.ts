@@ -1,16 +1,14 @@
 import { chooseElectorate, rankByHash } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
 import type { MessageOf, SubmitReply } from '../../../protocol/messages.ts';
-import { type Draft, draftOf, signTask, type Task, type TaskBody } from '../../../protocol/record.ts';
-import { endTimeOf, isTerminal, notesIn } from '../../../protocol/state.ts';
+import { type Draft, handoverOf, signTask, type Task, type TaskBody } from '../../../protocol/record.ts';
+import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { raised } from '../../../protocol/values/names.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { News } from '../news.ts';
-import type { Command, CoreConfig } from '../step/io.ts';
+import type { CoreConfig } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { Stored } from '../step/stored.ts';
@@ -19,13 +17,12 @@ import { type Catalogue, type Entry, endedWithoutResult } from '../tasks/catalog
 import { isWorkKept, savedWorkOf, unsavedWorkOf } from '../tasks/saved-work.ts';
 import type { Pulls } from '../watches/pulls.ts';
 import type { Bidder } from '../worker/bidder.ts';
+import { nextDraft, type RetryCommand } from './next-round.ts';
 
 /** Who gets the answer: a command given here, or a client on another PC. */
 export type Requester =
   | { readonly type: 'command'; readonly id: CommandId }
   | { readonly type: 'client'; readonly peer: PeerId; readonly request: string };
-
-type RetryCommand = Extract<Command, { type: 'retry' }>;
 
 /** The requested task: one round of its key. */
 interface Wanted {
@@ -102,7 +99,8 @@ export class Submissions {
    * Starts the next round of an ended task. If the last round failed, the next one continues from its saved work, and
    * hears what people said in the meantime.
    */
-  retry({ task, allowWorkflows, model, answer, words }: RetryCommand, requester: Requester, step: Step): void {
+  retry(command: RetryCommand, requester: Requester, step: Step): void {
+    const { task, answer, words } = command;
     const entry = this.#catalogue.get(task);
     if (entry === undefined) {
       return this.#answer(
@@ -111,9 +109,6 @@ export class Submissions {
         step,
       );
     }
-    const earlier = draftOf(entry.task);
-    const isFailed = entry.state.phase.name === 'failed';
-    const known = withWords(earlier.answers ?? [], isFailed ? notesIn(entry.state).map(quoted) : []);
     const question = answer === undefined && words === undefined ? null : this.#openQuestion(entry);
     if (answer !== undefined && question === null) {
       return this.#answer(
@@ -122,23 +117,7 @@ export class Submissions {
         step,
       );
     }
-    const said = answer ?? words;
-    const more =
-      said === undefined
-        ? known
-        : question === null
-          ? withWords(known, [said])
-          : [...known, { question, answer: said }];
-    const answers = more.slice(-Limits.answers);
-    const draft = {
-      ...earlier,
-      ...(allowWorkflows && { allowWorkflows }),
-      ...(model !== undefined && { model }),
-      ...(answers.length > 0 && { answers }),
-      // Somebody has turned to this work, and waits for it. Further answers must not raise it above all other work.
-      ...(question !== null && !earlier.answers?.some(isAnswer) && { priority: raised(earlier.priority) }),
-    };
-    this.submit(draft, true, requester, step, true);
+    this.submit(nextDraft(entry, command, question), true, requester, step, true);
   }
 
   /** The answer while too many tasks of this PC are open. The limit keeps a program in a loop from filling the mesh. */
@@ -194,6 +173,10 @@ export class Submissions {
     if (!this.#catalogue.open.mayAdd(self, this.#preflights.size)) return this.#answer([requester], this.#full(), step);
     const savedSession = this.#pulls.sessionFor(draft, step);
     const work = continueWork ? this.#workIn(draft.key, round, step) : {};
+    if (continueWork && handoverOf(draft) !== null && work.savedWork === undefined) {
+      const reason = 'the work that it began with is no longer kept: run `peer submit --here` in your clone again';
+      return this.#answer([requester], { type: 'refused', reason }, step);
+    }
     const earlier = { ...work, ...(savedSession && { savedSession }) };
     this.#preflight({ draft, round: round + 1, earlier }, requester, step);
   }
@@ -288,7 +271,9 @@ export class Submissions {
   #preflight(wanted: Wanted, requester: Requester, step: Step): void {
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
-    const candidates = rankByHash([...this.#membership.neighbours(), self], nonce).slice(0, maxAsked);
+    // The first version, which has no notes either, drops the record of a handover.
+    const canStore = (peer: PeerId): boolean => handoverOf(wanted.draft) === null || this.#membership.takeNotes([peer]);
+    const candidates = rankByHash([...this.#membership.neighbours().filter(canStore), self], nonce).slice(0, maxAsked);
     const asked = candidates.filter((peer) => peer !== self);
     const answered = new Set(candidates.filter((peer) => peer === self));
     const preflight: Preflight = { ...wanted, nonce, requesters: [requester], asked, answered };
@@ -360,26 +345,6 @@ const startingWith = (first: PeerId, electorate: readonly PeerId[]): PeerId[] =>
   ...electorate.filter((peer) => peer === first),
   ...electorate.filter((peer) => peer !== first),
 ];
-
-type Answers = NonNullable<Draft['answers']>;
-
-/** And not only words that answer no question. */
-const isAnswer = ({ question }: Answers[number]): boolean => question !== '';
-
-/** Words that answer no question. The first version takes three answers, so short texts share one. */
-function withWords(answers: Answers, texts: readonly string[]): Answers {
-  const all = [...answers];
-  for (const text of texts) {
-    const last = all.at(-1);
-    const joined = last?.question === '' ? `${last.answer}\n\n${text}` : '';
-    const hasRoom = joined !== '' && joined.length <= Limits.answer;
-    if (hasRoom) all.pop();
-    all.push({ question: '', answer: hasRoom ? joined : text });
-  }
-  return all;
-}
-
-const quoted = ({ by, text }: Note): string => (by === null ? text : `${by}: ${text}`.slice(0, Limits.answer));
 
 /** Whether the event that asks for the work came after the last round's end. */
 const isAfter = ({ source }: Draft, endedAt: WallMs | null): boolean =>

@@ -129,6 +129,8 @@ export type Command =
       readonly task: TaskId;
       readonly allowWorkflows?: boolean;
       readonly model?: string;
+      readonly budgetUsd?: number;
+      readonly timeoutMs?: number;
       readonly answer?: string;
       readonly words?: string;
     }
@@ -141,8 +143,10 @@ export type Command =
   | { readonly type: 'adopt'; readonly task: TaskId }
   /** An agent of this PC has spent this much on a review for another PC. */
   | { readonly type: 'spend'; readonly usd: number }
-  /** Take no more work until `resume`. Running attempts continue. */
-  | { readonly type: 'pause' }
+  /** Asks the worker to save and stop, because a person here continues the work. Repeat it until the task has ended. */
+  | { readonly type: 'take'; readonly task: TaskId; readonly by: string }
+  /** Take no more work until `resume`, or until that time. Running attempts continue. */
+  | { readonly type: 'pause'; readonly until?: WallMs }
   /** Take work again and forget every usage limit, since it may have ended. */
   | { readonly type: 'resume' }
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */
@@ -192,6 +196,7 @@ export type Reply =
   | { readonly type: 'polls-noted' }
   | { readonly type: 'pulls-noted' }
   | { readonly type: 'resolved' }
+  | { readonly type: 'take-sent' }
   | { readonly type: 'drained' };
 
 export type PeerEvent =

@@ -1,6 +1,6 @@
 import type { Version } from '../../../protocol/ballot.ts';
 import { generationOf } from '../../../protocol/generation.ts';
-import type { Task } from '../../../protocol/record.ts';
+import { handoverOf, type Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import { Furthest, initialState, isTerminal, type TaskState } from '../../../protocol/state.ts';
 import {
@@ -304,8 +304,8 @@ export class Catalogue {
     if (isTerminal(state)) return step.forgetCheckpoints(task.id, left?.blob);
     const known = generationOf(task, before.state).electorate;
     const added = generationOf(task, state).electorate.filter((peer) => !known.includes(peer));
-    if (checkpoint !== null && added.length > 0)
-      step.replicate(runIdOf(task.id, checkpoint.attempt), checkpoint.blob, added);
+    const saved = checkpoint ?? handoverOf(task.body);
+    if (saved !== null && added.length > 0) step.replicate(runIdOf(task.id, saved.attempt), saved.blob, added);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
 import { generationOf } from '../../../protocol/generation.ts';
+import { handoverOf } from '../../../protocol/record.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
@@ -7,13 +8,19 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue, Entry } from './catalogue.ts';
 import { fateOf, roundOf } from './rounds.ts';
 
-/** What the next attempt continues from: the task's own saved work, otherwise that of the round before. */
+/** What the next attempt continues from: the task's own saved work, else that of the round before, else a person's. */
 export function savedWorkOf({ task, state }: Pick<Entry, 'task' | 'state'>): SavedWork | null {
   const { checkpoint, attempts } = state;
-  if (checkpoint === null) return task.body.savedWork ?? null;
+  if (checkpoint === null) return task.body.savedWork ?? handedOverWork({ task, state });
   const worker = attempts.find(({ number }) => number === checkpoint.attempt)?.worker;
   const holders = new Set([...generationOf(task, state).electorate, ...(worker === undefined ? [] : [worker])]);
   return { task: task.id, checkpoint, holders: [...holders] };
+}
+
+function handedOverWork({ task, state }: Pick<Entry, 'task' | 'state'>): SavedWork | null {
+  const checkpoint = handoverOf(task.body);
+  const holders = new Set([...generationOf(task, state).electorate, task.body.submitter]);
+  return checkpoint && { task: task.id, checkpoint, holders: [...holders] };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { decodeResolution, encodeResolution, mergeResolutions, type Resolution } from '../../../protocol/resolution.ts';
-import { isTerminal } from '../../../protocol/state.ts';
+import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { PullFacts } from '../../../protocol/watch.ts';
@@ -61,7 +61,7 @@ export class Resolutions {
     if (!isTerminal(state)) return null;
     const pull = this.#pulls.of(entry);
     if (pull !== null) return ofPull(pull, stored);
-    const known = mergeResolutions(stored, this.#early.get(task.id) ?? null);
+    const known = mergeResolutions(stored ?? takenIn(state), this.#early.get(task.id) ?? null);
     const isBranchDeleted =
       known?.state === 'dismissed' && state.phase.name === 'done' && task.body.repository.type === 'path';
     return isBranchDeleted ? { ...known, state: 'closed' } : known;
@@ -91,6 +91,12 @@ function ofPull({ state, at, endedAt, endedBy }: PullFacts, stored: Resolution |
   if (state === 'open') return null;
   const before = stored?.state === state ? stored : null;
   return { state, at: endedAt ?? before?.at ?? at, by: endedBy ?? before?.by ?? null };
+}
+
+function takenIn({ attempts }: TaskState): Resolution | null {
+  const { outcome = null, endedAt = null } = attempts.at(-1) ?? {};
+  if (outcome?.type !== 'failed' || outcome.takenBy === undefined || endedAt === null) return null;
+  return { state: 'taken', at: endedAt, by: outcome.takenBy };
 }
 
 const isSame = (a: Resolution | null, b: Resolution | null): boolean =>

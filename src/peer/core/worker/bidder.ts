@@ -22,6 +22,7 @@ import type { Step } from '../step/step.ts';
 import { isAbandoned } from '../tasks/age.ts';
 import type { Catalogue, Entry } from '../tasks/catalogue.ts';
 import { AgentHealth } from './agent-health.ts';
+import { forEarlierWork } from './earlier-work.ts';
 import type { Funds } from './funds.ts';
 import type { Worker } from './worker.ts';
 
@@ -71,7 +72,7 @@ export class Bidder {
   readonly #asked = new Set<TaskId>();
   readonly #health = new AgentHealth();
   #draining = false;
-  #paused = false;
+  #pause: { readonly until: WallMs | null } | null = null;
   #refreshedAt: MonoMs = monoMs(0);
   /** When to check waiting tasks next, and the number of that check. A timer with another number is stale. */
   #checkAt: MonoMs | null = null;
@@ -96,7 +97,10 @@ export class Bidder {
 
   mayStart(now: WallMs): boolean {
     return (
-      !this.#draining && !this.#paused && this.#health.trouble === null && this.#funds.unavailability(now) === null
+      !this.#draining &&
+      this.#pause === null &&
+      this.#health.trouble === null &&
+      this.#funds.unavailability(now) === null
     );
   }
 
@@ -110,7 +114,7 @@ export class Bidder {
   unavailable(now: WallMs): Advert['unavailable'] {
     const { executor } = this.#config;
     if (this.#draining) return { until: null, why: { code: 'draining' } };
-    if (this.#paused) return { until: null, why: { code: 'paused' } };
+    if (this.#pause !== null) return { until: this.#pause.until, why: { code: 'paused' } };
     if ('fixes' in executor)
       return { until: null, why: { code: 'no-executor', fixes: executor.fixes.slice(0, mostFixes) } };
     const { trouble } = this.#health;
@@ -267,6 +271,8 @@ export class Bidder {
   /** Removes obstacles whose time has passed. Returns true if waiting tasks should be checked again. */
   refresh(step: Step): boolean {
     const { wallMs, monoMs: now } = step;
+    const isPauseOver = (this.#pause?.until ?? Number.POSITIVE_INFINITY) <= wallMs;
+    if (isPauseOver) this.#pause = null;
     const hasFundsBack = this.#funds.refresh(step);
     const opened = [...this.#noAccess].filter(
       ([, { until, awaitsLogin }]) => until <= wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
@@ -274,19 +280,19 @@ export class Bidder {
     for (const [repository] of opened) this.#noAccess.delete(repository);
     const cannotTest = [...this.#noAccess.values()].some(({ why }) => why.code === 'cannot-test');
     const isDue = now - this.#refreshedAt >= (cannotTest ? this.#config.timing.stallMs : recheckMs);
-    if (!hasFundsBack && opened.length === 0 && !isDue) return false;
+    if (!isPauseOver && !hasFundsBack && opened.length === 0 && !isDue) return false;
     this.#refreshedAt = now;
     return true;
   }
 
   /** Running attempts continue. */
-  pause(): void {
-    this.#paused = true;
+  pause(until: WallMs | null): void {
+    this.#pause = { until };
     this.#offers.clear();
   }
 
   resume(step: Step): void {
-    this.#paused = false;
+    this.#pause = null;
     this.#noAccess.clear();
     this.#health.excuse();
     this.#funds.forgetLimits(step);
@@ -311,8 +317,7 @@ export class Bidder {
     const { noAccess, warm } = aptitude(body.repository);
     const bidder = { specialties, capacity, running, warm, attemptsDone: past.done, attemptsEnded: past.ended };
     const answer = answerFor(body.requires, bidder, this.#obstacle(id, body.repository, noAccess, step));
-    // Only here can the task continue from the work that the last round left.
-    return answer.type === 'bid' && body.unsavedWork?.peer === this.#config.self ? { ...answer, score: 1 } : answer;
+    return forEarlierWork(answer, body, this.#config);
   }
 
   /** Why this peer makes no bid now, regardless of what the task requires. */

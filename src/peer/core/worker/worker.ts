@@ -2,6 +2,7 @@ import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
+import { takenReason } from '../../../protocol/resolution.ts';
 import type { Outcome } from '../../../protocol/state.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -135,6 +136,16 @@ export class Worker {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
     const grant = run === undefined ? null : this.#reporter.answered(run, message, step);
     if (run !== undefined && grant !== null) step.publish(run.id, grant.step, grant.validMs);
+  }
+
+  /**
+   * working → saved and ended, when a person takes the work over. To the leader this is a final failure, so every version
+   * ends the task and keeps its work. Finished work is published as usual.
+   */
+  onTake({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
+    const run = this.#runs.get(runIdOf(task, attempt));
+    if (run === undefined || run.isReady) return;
+    this.#handOver(run, 'draining', { type: 'failed', reason: takenReason(by), final: true, takenBy: by }, step);
   }
 
   onOutcomeAck(message: MessageOf<'outcome-ack'>, step: Step): void {
@@ -285,7 +296,7 @@ export class Worker {
     const { type } = outcome;
     const asked = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
     if (type === 'done') this.#done += 1;
-    if (type === 'done' || type === 'failed') this.#ended += 1;
+    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#ended += 1;
     run.end = end;
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...asked });
     this.#reporter.tellEnd(run, end, step);

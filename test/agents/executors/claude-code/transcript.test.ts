@@ -33,6 +33,7 @@ describe('a transcript of the real CLI gives', () => {
         "session ? (claude-haiku-5-5)",
         "I shall write it.",
         "> Write b.txt",
+        "  + b",
         "  File created successfully at: /clone/b.txt (file state is current in your context — no need to Read it back)",
         "> Bash cat b.txt",
         "  b",

@@ -1,0 +1,76 @@
+import type { Command } from 'commander';
+import { printable } from '../../base/console-text.ts';
+import { connectToMesh } from '../connection.ts';
+import type { Context } from '../context.ts';
+import { taskHere } from '../github/task-here.ts';
+import type { Printed } from '../output/printed.ts';
+import { withProgress } from '../output/progress.ts';
+import { taskName } from '../output/task-name.ts';
+import { taskArgument, taskHandle } from '../values.ts';
+import type { CheckoutFlags } from './checkout.ts';
+
+export function addDiff(program: Command, context: Context): void {
+  program
+    .command('diff')
+    .description('show what an agent has changed, while it works and afterwards')
+    .argument('<id>', taskArgument, taskHandle)
+    .option('--stat', 'only the files, and how much of each has changed')
+    .option('--json', 'as JSON')
+    .addHelpText('after', '\nExamples:\n  peer diff 7\n  peer diff 3f9a --stat')
+    .action(async (id: string, { stat = false, json = false }: { stat?: boolean; json?: boolean }) => {
+      const isShown = context.isTerminal && !json;
+      const { task, work, note, text, hasColours } = await fetchDiff(context, id, stat, isShown);
+      if (json) {
+        const { base, commit, at } = work;
+        return context.out(JSON.stringify({ id: task.id, base, commit, at, diff: text } satisfies Printed['diff']));
+      }
+      const heading = `${taskName(task)}: ${note}${text === '' ? '; no file has changed' : ''}`;
+      if (isShown) {
+        const { page } = await import('./pager.ts');
+        return page(
+          context,
+          `${heading}\n\n${hasColours ? text : text.split('\n').map(printable).join('\n')}`.trimEnd(),
+        );
+      }
+      // Standard output is only the patch, for `git apply`.
+      context.err(heading);
+      if (text !== '') context.out(text);
+    });
+}
+
+/** The connection ends before the pager starts. */
+async function fetchDiff(context: Context, id: string, stat: boolean, isShown: boolean) {
+  await using connection = await connectToMesh(context, { needsTasks: true });
+  const { client } = connection;
+  const task = await client.task(await taskHere(context, client, id));
+  const { diffOf } = await import('./diff.ts');
+  const { env, columns } = context;
+  const style = { stat, columns, colours: isShown && !env.NO_COLOR && env.TERM !== 'dumb' };
+  return { task, ...(await withProgress(context, 'fetching the saved work', diffOf(context, client, task, style))) };
+}
+
+export function addCheckout(program: Command, context: Context): void {
+  program
+    .command('checkout')
+    .description("make a task's work a branch of this clone, and switch to it")
+    .argument('<id>', taskArgument, taskHandle)
+    .option('--take', 'the agent saves its work and stops, and the mesh leaves the task to you')
+    .option('--json', 'as JSON')
+    .addHelpText(
+      'after',
+      `
+It never overwrites your changes or commits. If the conversation of Claude Code
+or Codex was saved, it prints the command that continues it.
+
+Examples:
+  peer checkout 7
+  peer checkout 3f9a --take`,
+    )
+    .action(async (id: string, flags: CheckoutFlags) => {
+      await using connection = await connectToMesh(context, { needsTasks: true });
+      const { client } = connection;
+      const task = await client.task(await taskHere(context, client, id));
+      const { checkout } = await import('./checkout.ts');
+      await checkout(context, connection, task, flags);
+    });
+}

@@ -1,0 +1,26 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { run } from '../../base/run.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import type { Context } from '../context.ts';
+
+/** Shows a text in the pager that the person's git uses. */
+export async function page(context: Context, text: string): Promise<void> {
+  const { env, cwd } = context;
+  const pager = (await run('git', ['var', 'GIT_PAGER'], { cwd, env })).stdout;
+  if (pager === '' || pager === 'cat') return context.out(text);
+  // The same defaults as git's: keep colours, and quit if the text fits on one screen.
+  const child = spawn('sh', ['-c', pager], {
+    cwd,
+    env: { LESS: 'FRX', LV: '-c', ...env },
+    stdio: ['pipe', 'inherit', 'inherit'],
+  });
+  // The person may quit before the end.
+  child.stdin.on('error', () => {}).end(`${secrets.hide(text)}\n`);
+  // Ctrl-C is for the pager, which still owns the terminal.
+  const ignore = (): void => {};
+  process.on('SIGINT', ignore);
+  const [code] = await once(child, 'close').finally(() => process.off('SIGINT', ignore));
+  const isMissing = code === 127;
+  if (isMissing) context.out(text);
+}

@@ -1,0 +1,134 @@
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { endedAs } from '../../peer/control/fake-service.ts';
+import { git } from '../../support/repository.ts';
+import { commit, Desk, write } from './desk.ts';
+
+let desk: Desk;
+let laptop: string;
+
+beforeEach(async () => {
+  desk = new Desk();
+  await desk.world.serve(desk.service);
+  laptop = desk.clone('laptop');
+});
+afterEach(() => desk[Symbol.asyncDispose]());
+
+async function saved(
+  files: Readonly<Record<string, string>> = { 'parser.ts': 'two\n', 'new.ts': 'new\n' },
+): Promise<string> {
+  write(laptop, files);
+  return (await desk.handOver(laptop)).id;
+}
+
+const text = (folder: string, path: string): string => readFileSync(join(folder, path), 'utf8');
+const branchIn = (folder: string): string => git(folder, 'branch', '--show-current');
+
+it('`peer diff` prints what git prints, in a clone that lacks the base and outside of any', async () => {
+  const stale = desk.clone('stale');
+  commit(laptop, { 'pushed.ts': 'pushed\n' });
+  git(laptop, 'push', '--quiet');
+  const id = await saved();
+  git(laptop, 'add', '--all');
+  for (const folder of [laptop, stale, desk.folder]) {
+    const { stdout, stderr } = await desk.peer(folder, ['diff', id]);
+    expect(stdout).toBe(git(laptop, 'diff', '--cached'));
+    expect(stderr).toMatch(/saved at \d\d:\d\d, \d+ (s|min) ago; the task has not ended$/);
+  }
+  expect((await desk.peer(stale, ['diff', id, '--stat'])).stdout).toContain(
+    '2 files changed, 2 insertions(+), 1 deletion(-)',
+  );
+});
+
+it('both commands take published work from the repository', async () => {
+  const other = desk.clone('other');
+  await desk.peer(laptop, ['submit', '--prompt', 'Fix it']);
+  const result = { branch: 'peer/x', commit: commit(laptop, { 'fix.ts': 'fix\n' }) as CommitId, pullRequest: null };
+  git(laptop, 'push', '--quiet', 'origin', 'HEAD:refs/heads/peer/x');
+  const [view] = desk.service.tasks();
+  if (view === undefined) throw new Error('nothing was submitted');
+  desk.service.change({ ...view, state: endedAs({ type: 'done', result }) });
+  expect((await desk.peer(other, ['diff', view.task.id])).stdout).toContain('+fix');
+  expect((await desk.peer(other, ['checkout', view.task.id])).code).toBe(0);
+  expect([branchIn(other), text(other, 'fix.ts')]).toEqual(['peer/x', 'fix\n']);
+});
+
+it('checks out in a shallow clone that lacks the base, and keeps unrelated changes', async () => {
+  const id = await saved();
+  const pusher = desk.clone('pusher');
+  commit(pusher, { 'later.ts': 'later\n' });
+  git(pusher, 'push', '--quiet');
+  const shallow = desk.clone('shallow', '--depth=1');
+  write(shallow, { 'old.ts': 'mine\n' });
+  expect((await desk.peer(shallow, ['checkout', id])).code).toBe(0);
+  expect([branchIn(shallow), text(shallow, 'parser.ts'), text(shallow, 'old.ts')]).toEqual([
+    `task/${id}`,
+    'two\n',
+    'mine\n',
+  ]);
+  git(shallow, 'fsck', '--connectivity-only');
+});
+
+it.each(['parser.ts', 'new.ts', 'ignored.ts'])(
+  "makes the branch, but does not overwrite the person's %s",
+  async (path) => {
+    const id = await saved({ 'parser.ts': 'two\n', 'new.ts': 'new\n', 'ignored.ts': 'theirs\n' });
+    const other = desk.clone('other');
+    write(other, { '.git/info/exclude': 'ignored.ts\n', [path]: 'mine\n' });
+    expect(await desk.peer(other, ['checkout', id])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`would overwrite your ${path}`),
+    });
+    expect([branchIn(other), text(other, path), git(other, 'show', `task/${id}:new.ts`)]).toEqual([
+      'main',
+      'mine\n',
+      'new',
+    ]);
+  },
+);
+
+it("never resets a branch with the person's commits, or one of another worktree", async () => {
+  const id = await saved();
+  const other = desk.clone('other');
+  git(other, 'switch', '--quiet', '--create', `task/${id}`);
+  const own = commit(other, { 'own.ts': 'own\n' });
+  await desk.peer(other, ['checkout', id]);
+  expect([branchIn(other), git(other, 'rev-parse', `task/${id}`)]).toEqual([`task/${id}-local-2`, own]);
+  const more = commit(other, { 'more.ts': 'more\n' });
+  await desk.peer(other, ['checkout', id]);
+  expect(git(other, 'rev-parse', 'HEAD')).toBe(more);
+  git(other, 'worktree', 'add', '--quiet', '--detach', '../tree', 'main');
+  expect((await desk.peer(join(desk.folder, 'tree'), ['checkout', id])).code).toBe(0);
+  expect([text(desk.folder, 'tree/new.ts'), git(other, 'rev-parse', 'HEAD')]).toEqual(['new\n', more]);
+});
+
+it('runs no hook of the work, and names the files that could start programs', async () => {
+  write(laptop, { '.githooks/post-checkout': '#!/bin/sh\ntouch ran\n' });
+  chmodSync(join(laptop, '.githooks/post-checkout'), 0o755);
+  const id = await saved();
+  const other = desk.clone('other', '--config=core.hooksPath=.githooks');
+  expect((await desk.peer(other, ['checkout', id])).stderr).toContain('the work changes .githooks');
+  expect([existsSync(join(other, '.githooks')), existsSync(join(other, 'ran'))]).toEqual([true, false]);
+});
+
+it('refuses in a clone of another repository and outside of any, before it stops the agent', async () => {
+  const id = await saved();
+  git(desk.folder, 'init', '--quiet', 'foreign');
+  commit(join(desk.folder, 'foreign'), { a: 'a' });
+  for (const folder of [join(desk.folder, 'foreign'), desk.folder])
+    expect(await desk.peer(folder, ['checkout', id, '--take'])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('go to a clone of'),
+    });
+  expect(desk.service.commands.map(({ type }) => type)).toEqual(['submit']);
+});
+
+it.each(['diff', 'checkout'])('`peer %s` names the PC to switch on', async (command) => {
+  const id = await saved();
+  desk.service.isOtherPcOn = false;
+  expect((await desk.peer(laptop, [command, id])).stderr).toMatch(
+    /no PC that is on has the saved work .*: start the peer on beta/,
+  );
+});

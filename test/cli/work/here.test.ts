@@ -1,0 +1,167 @@
+import { randomBytes } from 'node:crypto';
+import { readFileSync, rmSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { git } from '../../support/repository.ts';
+import { commit, Desk, write } from './desk.ts';
+
+let desk: Desk;
+let laptop: string;
+
+beforeEach(async () => {
+  desk = new Desk();
+  await desk.world.serve(desk.service);
+  laptop = desk.clone('laptop');
+});
+afterEach(() => desk[Symbol.asyncDispose]());
+
+/** What arrives in another clone. */
+async function arrived(id: string): Promise<{ readonly clone: string; readonly changes: readonly string[] }> {
+  const clone = desk.clone('other');
+  expect(await desk.peer(clone, ['checkout', id])).toMatchObject({ code: 0 });
+  return {
+    clone,
+    changes: git(clone, '-c', 'core.quotePath=false', 'diff', '--name-status', '--no-renames', 'origin/main').split(
+      '\n',
+    ),
+  };
+}
+
+it('sends commits, staged and unstaged changes, deletions and binary files, but nothing that is ignored or secret', async () => {
+  const picture = randomBytes(5_000);
+  const own = commit(laptop, { 'lexer.ts': 'lexer\n' });
+  write(laptop, { 'parser.ts': 'staged\n' });
+  git(laptop, 'add', 'parser.ts');
+  write(laptop, {
+    'parser.ts': 'two\n',
+    'a bïld.png': picture,
+    'debug.log': 'x',
+    '.env': 'A=1',
+    'deploy.pem': 'x',
+    'node_modules/x/i.js': 'x',
+  });
+  rmSync(join(laptop, 'old.ts'));
+  git(laptop, 'init', '--quiet', 'nested');
+  const { code, id, stderr } = await desk.handOver(laptop);
+  expect(code).toBe(0);
+  expect(stderr.split('\n').slice(0, 5)).toEqual([
+    'not sent, as possible secrets or other repositories: deploy.pem, nested/',
+    'sending your work, which will be published with the result:',
+    '  1 commit that main does not have',
+    '  3 uncommitted files: parser.ts, a bïld.png, old.ts',
+    expect.stringMatching(/^your work is on beta/),
+  ]);
+  const { clone, changes } = await arrived(id);
+  expect(changes).toEqual(['A\ta bïld.png', 'A\tlexer.ts', 'D\told.ts', 'M\tparser.ts']);
+  expect(readFileSync(join(clone, 'a bïld.png'))).toEqual(picture);
+  expect(readFileSync(join(clone, 'parser.ts'), 'utf8')).toBe('two\n');
+  expect(git(clone, 'rev-parse', 'HEAD^')).toBe(own);
+});
+
+it.each<[string, () => string]>([
+  [
+    'a linked worktree',
+    () => [git(laptop, 'worktree', 'add', '--quiet', '../tree'), join(desk.folder, 'tree')][1] ?? '',
+  ],
+  ['a detached head', () => git(laptop, 'switch', '--quiet', '--detach') + laptop],
+  ['a shallow clone', () => desk.clone('shallow', '--depth=1')],
+  ['a clone with a split index', () => git(laptop, 'config', 'core.splitIndex', 'true') + laptop],
+])('sends the work in %s', async (_, make) => {
+  commit(laptop, { 'pushed.ts': 'pushed\n' });
+  git(laptop, 'push', '--quiet');
+  const folder = make();
+  commit(folder, { 'lexer.ts': 'lexer\n' });
+  write(folder, { 'new.ts': 'new\n' });
+  expect((await arrived((await desk.handOver(folder)).id)).changes).toEqual(['A\tlexer.ts', 'A\tnew.ts']);
+});
+
+const token = `ghp_${'aB3'.repeat(12)}`;
+
+it.each<[string, () => unknown, RegExp]>([
+  ['a token in a new file', () => write(laptop, { 'client.ts': `'${token}'` }), /a token or a key in `client.ts`/],
+  [
+    'a token that a later commit has removed',
+    () => [token, 'gone'].map((text) => commit(laptop, { 'client.ts': text })),
+    /a token or a key in `client.ts`/,
+  ],
+  [
+    'a value of the ignored .env',
+    () => write(laptop, { '.env': 'DB_PASSWORD=x7Kq92mLp04Zr\n', 'db.ts': 'x7Kq92mLp04Zr' }),
+    /DB_PASSWORD in `db.ts`/,
+  ],
+  [
+    'work above the limit',
+    () => [write(laptop, { 'film.mp4': '' }), truncateSync(join(laptop, 'film.mp4'), 65 * 1024 ** 2)],
+    /65 MiB, and the limit is 64 MiB: add the largest, film.mp4/,
+  ],
+  [
+    'a file in Git LFS',
+    () => write(laptop, { '.gitattributes': '*.psd filter=lfs\n', 'a.psd': 'x' }),
+    /a.psd is in Git LFS/,
+  ],
+  [
+    'a history of its own',
+    () => [git(laptop, 'switch', '--orphan', 'x'), commit(laptop, { a: 'a' })],
+    /no commit in common with main/,
+  ],
+  [
+    'conflicts',
+    () => {
+      write(laptop, { 'parser.ts': 'stashed\n' });
+      git(laptop, 'stash');
+      commit(laptop, { 'parser.ts': 'committed\n' });
+      expect(() => git(laptop, 'stash', 'pop')).toThrow();
+    },
+    /1 file of this clone has conflicts/,
+  ],
+])('refuses %s, and submits nothing', async (_, prepare, message) => {
+  prepare();
+  expect(await desk.handOver(laptop)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+  expect(desk.service.commands).toEqual([]);
+});
+
+it('takes a name in source code for no token', async () => {
+  write(laptop, { 'env.ts': 'process.env.npm_config_user_agent; "-----BEGIN PRIVATE KEY-----"' });
+  expect((await desk.handOver(laptop)).code).toBe(0);
+});
+
+it('refuses in a clone of another repository', async () => {
+  git(laptop, 'remote', 'set-url', 'origin', join(desk.folder, 'elsewhere'));
+  expect(await desk.handOver(laptop, '--repo', desk.origin)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('this folder is not one'),
+  });
+});
+
+it('says so if no other PC has the work', async () => {
+  desk.service.isOtherPcOn = false;
+  write(laptop, { 'new.ts': 'new\n' });
+  expect(await desk.handOver(laptop)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('no other PC has your work'),
+  });
+});
+
+it('without --here, says that local work stays behind', async () => {
+  const submit = async () => (await desk.peer(laptop, ['submit', '--prompt', 'Finish the parser'])).stderr;
+  expect(await submit()).not.toContain('stays behind');
+  commit(laptop, { 'lexer.ts': 'lexer\n' });
+  write(laptop, { 'new.ts': 'new\n' });
+  expect(await submit()).toContain('your local work stays behind (1 unpushed commit, 1 uncommitted file)');
+});
+
+it('sends a conversation without its secrets, and never overwrites it when it comes back', async () => {
+  const session = '0f8fad5b-d9cb-469f-a165-70867728950e';
+  const project = join(desk.folder, '.claude', 'projects', laptop.replaceAll(/[^a-zA-Z0-9]/g, '-'));
+  const own = `${JSON.stringify({ sessionId: session, text: `use ${token}` })}\n{"half a li`;
+  write(project, { [`${session}.jsonl`]: own });
+  const { id, stderr } = await desk.handOver(laptop, '--session');
+  expect(stderr).toContain(`your Claude Code conversation ${session}`);
+  const resume = async () => JSON.parse((await desk.peer(laptop, ['checkout', id, '--json'])).stdout).resume;
+  const command = await resume();
+  const copy = command.replace('claude --resume ', '');
+  expect(readFileSync(join(project, `${copy}.jsonl`), 'utf8')).toBe(`{"sessionId":"${copy}","text":"use ***"}\n`);
+  expect(readFileSync(join(project, `${session}.jsonl`), 'utf8')).toBe(own);
+  expect(await resume()).toBe(command);
+  expect(await desk.handOver(laptop, '--session', '../x')).toMatchObject({ code: 2 });
+});

@@ -1,0 +1,22 @@
+import { join } from 'node:path';
+import { type CliResult, type Env, runCli } from '../support/cli.ts';
+import type { PeerProcess } from '../support/mesh.ts';
+import { git } from '../support/repository.ts';
+import { type Scene, slug } from './support.ts';
+
+/** A person's clone of the scene's repository, whose origin is on GitHub. */
+export function cloneIn(parent: string, scene: Scene, name = 'widgets'): string {
+  git(parent, 'clone', '--quiet', scene.bare, name);
+  const clone = join(parent, name);
+  git(clone, 'remote', 'set-url', 'origin', `${scene.github.serverUrl}/${slug}.git`);
+  return clone;
+}
+
+/** Runs `peer` in a folder on that PC. @throws unless it succeeds. */
+export const inClone =
+  (peer: Pick<PeerProcess, 'env'>, cwd: string, env: Env = {}) =>
+  async (...args: readonly string[]): Promise<CliResult> => {
+    const result = await runCli(args, { ...peer.env, ...env }, { cwd });
+    if (result.code !== 0) throw new Error(`peer ${args.join(' ')}: exit ${result.code}\n${result.stderr}`);
+    return result;
+  };
