@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { spawn } from '../base/supervisor.ts';
 import { WorkspaceError } from './errors.ts';
 
 /** The free space on the folder's disk, in bytes. */
@@ -68,7 +69,10 @@ export class SpaceWatch {
       this.#full.abort();
     };
     const lookAfter = (ms: number): void => {
-      this.#timer = setTimeout(() => void look(), Math.min(lookMs.most, Math.max(lookMs.least, ms)));
+      this.#timer = setTimeout(
+        () => spawn('checking the free space', () => look()),
+        Math.min(lookMs.most, Math.max(lookMs.least, ms)),
+      );
     };
     lookAfter(lookMs.least);
   }

@@ -56,6 +56,7 @@ it('a PC that is removed stops, and PCs that were off get the new key', async ()
   expect(stdout).toContain('removed beta');
   await beta.ended();
   expect((await alpha.status()).lost).toEqual([]);
+  expect((await alpha.status()).versions).not.toHaveProperty(beta.id);
   expect((await alpha.cli(['remove', 'beta'])).stderr).toContain('beta was removed before');
   expect(beta.log).toContain('alpha has removed this PC from the mesh home');
   expect((await beta.cli(['start'])).stderr).toContain('run `peer invite` there and `peer join` here');

@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
+import { spawn } from '../../base/supervisor.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Progress, Saving } from '../../git/workspace/workspace-parts.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
@@ -56,7 +57,7 @@ export class Checkpointer {
     const { everyMs } = this.#parts;
     this.#timers = [
       setInterval(() => this.#due(), everyMs),
-      setInterval(() => void this.#look(), Math.min(lookEveryMs, everyMs)),
+      setInterval(() => spawn('looking for progress', () => this.#look()), Math.min(lookEveryMs, everyMs)),
     ];
   }
 
@@ -77,7 +78,7 @@ export class Checkpointer {
   }
 
   #due(): void {
-    if (this.#making === null && this.#timers.length > 0) void this.#begin(null, false);
+    if (this.#making === null && this.#timers.length > 0) spawn('saving progress', () => this.#begin(null, false));
   }
 
   async #look(): Promise<void> {

@@ -1,3 +1,4 @@
+import { spawn } from '../../base/supervisor.ts';
 import type { StatusJson } from '../../peer/control/shapes.ts';
 import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
@@ -80,7 +81,8 @@ async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, c
   terminal.onKey((key) => {
     const effect = effectOf(state, key);
     if (effect === null) update({ type: 'key', key });
-    else if (effect.type === 'open') void open(effect.url, env, (text) => update({ type: 'notice', text }));
+    else if (effect.type === 'open')
+      spawn('opening a page', () => open(effect.url, env, (text) => update({ type: 'notice', text })));
     else perform[effect.type]();
     paint();
   });

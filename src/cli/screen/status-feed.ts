@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { spawn } from '../../base/supervisor.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { type ControlClient, ControlError, type ControlEvent } from '../../peer/control/client.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
@@ -156,7 +157,7 @@ export class StatusFeed {
   want(log: WantedLog | null): void {
     if (log?.task === this.#log?.task && log?.attempt === this.#log?.attempt) return;
     this.#log = log;
-    if (log !== null) void this.#followLog(log);
+    if (log !== null) spawn('following a log', () => this.#followLog(log));
   }
 
   async #followLog(log: WantedLog): Promise<void> {

@@ -180,6 +180,6 @@ async function* until(signal: AbortSignal, chunks: Chunks): AsyncGenerator<Uint8
   } finally {
     signal.removeEventListener('abort', onAbort);
     // Closing the source may take a while, and its result no longer matters.
-    void source.return?.().catch(() => {});
+    source.return?.().catch(() => {});
   }
 }

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
+import { spawn } from '../../base/supervisor.ts';
 import type { CostsJson } from '../../facts/costs.ts';
 import { withStatuses } from '../../facts/status.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
@@ -193,7 +194,7 @@ export class ControlClient {
   /** Also used for routes that `Extras` has added. */
   async ask<T>(path: string, schema: z.ZodType<T>, asked: RequestOptions = {}): Promise<T> {
     // The schemas load while the peer works on its answer.
-    const onSent = (): void => void shapes().catch(() => {});
+    const onSent = (): void => spawn('loading schemas', shapes);
     const answer = await this.read(path, { ...asked, onSent });
     const failed = (await shapes()).errorJsonSchema.safeParse(answer);
     if (failed.success) throw new ControlError(failed.data.error.code, failed.data.error.message);

@@ -1,4 +1,5 @@
 import type { Connection } from '@libp2p/interface';
+import { spawn } from '../../base/supervisor.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { socketAddress, tcpAddress } from './address.ts';
 import type { Dialer } from './dialing/dialer.ts';
@@ -30,7 +31,7 @@ export class Lan {
     this.discovery = new LanDiscovery({
       ...host,
       onPeer: (heard) => this.heard(heard),
-      onCopy: (heard) => void this.heardCopy(heard),
+      onCopy: (heard) => spawn('checking for a copy of this peer', () => this.heardCopy(heard)),
       onOtherMesh: (name, from) => this.obstaclesFound.heardMesh(name, from, performance.now()),
     });
   }
@@ -51,7 +52,7 @@ export class Lan {
     this.noteCompany();
     this.obstaclesFound.forget((peer) => this.isMet(peer));
     for (const { peer, host, port } of this.obstaclesFound.overdue(performance.now()))
-      void this.examine(peer, host, port);
+      spawn('examining a peer', () => this.examine(peer, host, port));
   }
 
   private noteCompany(): void {

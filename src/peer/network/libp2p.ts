@@ -1,6 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import type { Connection, PrivateKey, Stream } from '@libp2p/interface';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
+import { spawn } from '../../base/supervisor.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { announceable, loopbackLast, peerIn, requireAddress } from './address.ts';
@@ -98,7 +99,7 @@ class Libp2pNetwork implements Network {
       log: this.log,
       lookup: options.lookup ?? systemLookup,
       answering,
-      locked: (addresses) => void this.knock(addresses),
+      locked: (addresses) => spawn('asking for the key', () => this.knock(addresses)),
     });
   }
 
@@ -212,7 +213,7 @@ class Libp2pNetwork implements Network {
     const neighbour = this.neighbours.get(peer);
     this.neighbours.delete(peer);
     this.dialer.forget(peer);
-    void neighbour?.dismiss().then(() => this.running && hangUp(this.running.node, peer));
+    spawn('closing a link', () => neighbour?.dismiss().then(() => this.running && hangUp(this.running.node, peer)));
   }
 
   changeKey(key: Uint8Array): void {
@@ -308,7 +309,7 @@ class Libp2pNetwork implements Network {
     node.addEventListener('peer:identify', ({ detail }) => {
       const listening = detail.listenAddrs.map(String);
       this.addPeer(detail.peerId.toString() as PeerId, listening);
-      void this.openPorts.look(detail.connection, listening);
+      spawn('probing a port', () => this.openPorts.look(detail.connection, listening));
     });
     limitGossip(node, handler, Topics.map(topicName));
     node.services.pubsub.addEventListener('message', ({ detail: message }) => {
@@ -337,10 +338,8 @@ class Libp2pNetwork implements Network {
 
   private serve(stream: Stream, from: PeerId, handler: NetworkHandler): void {
     if (this.admission.standing(from) !== 'member') return stream.abort(new Error('it is not a member'));
-    void serveTransfer(stream, {
-      onPut: (name, chunks) => handler.onPut(from, name, chunks),
-      onGet: (name) => handler.onGet(from, name),
-    });
+    const files = { onPut: handler.onPut.bind(handler, from), onGet: handler.onGet.bind(handler, from) };
+    spawn('serving a transfer', () => serveTransfer(stream, files));
   }
 
   private incoming(route: Route, from: PeerId): void {
@@ -365,7 +364,7 @@ class Libp2pNetwork implements Network {
   private moved(peer: PeerId, isStale: (connection: Connection) => boolean): void {
     const stale = this.running === null ? [] : connectionsTo(this.running.node, peer).filter(isStale);
     const neighbour = this.neighbours.get(peer);
-    if (neighbour?.isUp() && stale.length > 0) void neighbour.recheck();
+    if (neighbour?.isUp() && stale.length > 0) spawn('checking a link', () => neighbour.recheck());
     else for (const connection of stale) connection.abort(new Error('its address is gone'));
   }
 

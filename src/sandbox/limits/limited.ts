@@ -1,4 +1,5 @@
 import { LastLines } from '../../base/lines.ts';
+import { spawn } from '../../base/supervisor.ts';
 import { PcTrouble } from '../pc-trouble.ts';
 import { type Exit, type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
 import { AwakeClock } from './awake-clock.ts';
@@ -43,7 +44,7 @@ export async function runLimited(
   });
   const end = (why: LimitedExit): void => {
     stoppedBy ??= why;
-    void run.kill();
+    spawn('ending a program', () => run.kill());
   };
   const onAbort = (): void => end({ type: 'interrupted' });
   signal.addEventListener('abort', onAbort);

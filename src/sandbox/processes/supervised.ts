@@ -207,7 +207,7 @@ function endOf(supervisor: ChildProcess): Promise<string> {
     // The exit event may come before the last messages. They have all arrived once the channel is closed.
     const silent = new Promise<void>((resolve) => supervisor.once('disconnect', resolve));
     supervisor.once('exit', (code, signal) => {
-      void silent.then(() => resolve(`its supervisor ended (${signal ?? `exit code ${code}`})`));
+      resolve(silent.then(() => `its supervisor ended (${signal ?? `exit code ${code}`})`));
     });
   });
 }

@@ -9,7 +9,7 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'bids-without-funds',
     mistake: 'Quota: a peer without quota or daily budget keeps taking work',
     breaks: ['I11'],
-    edits: [funds('return this.#limit(agent, now) ?? (', 'return (')],
+    edits: [funds('later(this.#limit(agent, now), agent.reserved(now)) ?? (', 'agent.reserved(now) ?? (')],
   },
   {
     id: 'first-agent-only',
@@ -38,7 +38,7 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'spend-counted-twice',
     mistake: 'Spend: each report adds its total, not the increase since the last report',
     breaks: ['I12'],
-    edits: [spending('this.#add(total - before, step);', 'this.#add(total, step);')],
+    edits: [spending('this.add(total - before, step);', 'this.add(total, step);')],
   },
   {
     id: 'spend-not-durable',

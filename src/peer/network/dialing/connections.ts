@@ -1,6 +1,7 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { messageOf } from '../../../base/exit.ts';
+import { spawn } from '../../../base/supervisor.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import type { Node } from '../node.ts';
 import type { Route } from '../streams/neighbour.ts';
@@ -55,5 +56,9 @@ export function hangUp(node: Node, peer: PeerId): void {
 }
 
 export function closeRelayed(node: Node, peer: PeerId): void {
-  for (const connection of connectionsTo(node, peer)) if (!connection.direct) void closeConnection(connection);
+  for (const connection of connectionsTo(node, peer)) if (!connection.direct) discard(connection);
 }
+
+/** Closes it without waiting. */
+export const discard = (connection: Connection): void =>
+  spawn('closing a connection', () => closeConnection(connection));

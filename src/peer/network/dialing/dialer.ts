@@ -1,5 +1,6 @@
 import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
+import { spawn } from '../../../base/supervisor.ts';
 import { byText, type PeerId } from '../../../protocol/values/ids.ts';
 import { isDialable, isPeerId, peerIn } from '../address.ts';
 import type { NetworkLog } from '../events.ts';
@@ -7,7 +8,7 @@ import { dialFailure, isOtherKey } from '../failures.ts';
 import type { Node } from '../node.ts';
 import { patienceMs } from '../obstacles.ts';
 import type { Probe } from '../streams/neighbour.ts';
-import { closeConnection, closeRelayed, connectionsTo, hasDirect } from './connections.ts';
+import { closeRelayed, connectionsTo, discard, hasDirect } from './connections.ts';
 import { type Lookup, withoutName } from './names.ts';
 import { inOrder } from './order.ts';
 import { takesConnection } from './probe.ts';
@@ -205,7 +206,7 @@ export class Dialer {
   }
 
   private async dialPeer(node: Node, peer: PeerId, addresses: readonly string[]): Promise<void> {
-    const meanwhile = new Deferred(() => void this.relay(peer), relayAfterMs);
+    const meanwhile = new Deferred(() => spawn('connecting through a relay', () => this.relay(peer)), relayAfterMs);
     try {
       const [known] = connectionsTo(node, peer);
       const connection = known?.direct ? known : await connectAnew(node, this.ordered(node, addresses));
@@ -230,7 +231,7 @@ export class Dialer {
       const peer = dial.value.remotePeer.toString() as PeerId;
       this.redial.confirm(peer, dial.value.remoteAddr.toString());
       // A PC can have several addresses.
-      if (met.has(peer)) void closeConnection(dial.value);
+      if (met.has(peer)) discard(dial.value);
       met.add(peer);
     }
     const [first] = met;
@@ -263,7 +264,7 @@ export class Dialer {
     const node = this.running?.node;
     if (node === undefined) return false;
     try {
-      void closeConnection(await connectAnew(node, this.ordered(node, addresses)));
+      discard(await connectAnew(node, this.ordered(node, addresses)));
       return false;
     } catch (error) {
       return isFromSelf(error);
@@ -302,7 +303,7 @@ const isFromSelf = (error: unknown): boolean =>
 function connectAnew({ services }: Node, addresses: readonly string[]): Promise<Connection> {
   const attempt = (address: string, options: DialOptions): Promise<Connection> =>
     services.transports.dial(multiaddr(address), options);
-  return firstOf(addresses, attempt, (late) => void closeConnection(late));
+  return firstOf(addresses, attempt, discard);
 }
 
 /** Runs an action once: after a delay, earlier with `now`, or never after `cancel`. */

@@ -1,3 +1,4 @@
+import { spawn } from '../../../base/supervisor.ts';
 import { Backoff } from './backoff.ts';
 
 /** Tries one target once. Rejects if there is no connection. */
@@ -155,8 +156,8 @@ export class Redial {
     if (!this.running || entry.addresses.length === 0) return;
     const delayMs = Math.max(afterMs, entry.heldUntil - performance.now());
     entry.dueAt = performance.now() + delayMs;
-    if (delayMs <= 0) void this.try(entry);
-    else entry.timer = setTimeout(() => void this.try(entry), delayMs);
+    if (delayMs <= 0) spawn('dialling a peer', () => this.try(entry));
+    else entry.timer = setTimeout(() => spawn('dialling a peer', () => this.try(entry)), delayMs);
   }
 
   private async try(entry: Entry): Promise<void> {

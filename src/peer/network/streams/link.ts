@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import { encode } from 'it-length-prefixed';
 import { messageOf } from '../../../base/exit.ts';
+import { spawn } from '../../../base/supervisor.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { drained } from './drained.ts';
 import { FrameQueue } from './frame-queue.ts';
@@ -68,7 +69,7 @@ export class Link {
    */
   start(): void {
     if (!this.listensFirst) this.queue.push(this.owner.hello());
-    void this.write();
+    spawn('writing to a peer', () => this.write());
     this.listen();
   }
 
@@ -86,7 +87,7 @@ export class Link {
   /** Only for a link that is up. */
   send(frame: Uint8Array): void {
     this.lastSent = performance.now();
-    if (this.queue.push(frame)) void this.write();
+    if (this.queue.push(frame)) spawn('writing to a peer', () => this.write());
     else this.abort('it reads too slowly: the queue is full');
   }
 
@@ -196,7 +197,7 @@ export class Link {
     this.queue.push(reason === null ? accepted : new TextEncoder().encode(reason));
     if (reason !== null) return this.end({ type: 'refused', by: 'us', reason });
     this.phase = 'judged';
-    void this.write();
+    spawn('writing to a peer', () => this.write());
   }
 
   /** judged → up if the neighbour accepts too, otherwise ended. */
@@ -213,7 +214,7 @@ export class Link {
   private end(end: LinkEnd): void {
     if (this.phase === 'ended') return;
     this.phase = 'ended';
-    void this.write();
+    spawn('writing to a peer', () => this.write());
     this.owner.onEnd(end);
   }
 }

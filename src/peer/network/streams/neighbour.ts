@@ -179,7 +179,7 @@ export class Neighbour {
     const isOpen = (): boolean => this.isUp() || this.host.isConnected(this.peer);
     const isSilent = this.link?.takeSign() !== true && !this.refused && isOpen();
     this.silentChecks = isSilent ? this.silentChecks + 1 : 0;
-    if (this.silentChecks >= suspectChecks && !this.probing) void this.probe();
+    if (this.silentChecks >= suspectChecks && !this.probing) spawn('probing a peer', () => this.probe());
   }
 
   /** An address of the connection has disappeared from one of the PCs. If a new connection works, the link is dead. */
@@ -217,7 +217,7 @@ export class Neighbour {
 
   private openIn(delayMs: number): void {
     if (this.openTimer !== null) clearTimeout(this.openTimer);
-    this.openTimer = setTimeout(() => void this.open(), delayMs);
+    this.openTimer = setTimeout(() => spawn('opening a link', () => this.open()), delayMs);
   }
 
   private async open(): Promise<void> {
@@ -289,7 +289,7 @@ export class Neighbour {
         this.host.log({ event: 'link-refused', peer: this.peer, by: end.by, reason: end.reason });
         this.refusedAt = performance.now();
         this.host.hold(this.peer, this.asking.nextMs());
-        void closeWithin(link, flushMs).then(() => this.host.abandon(this.peer));
+        spawn('closing a link', () => closeWithin(link, flushMs).then(() => this.host.abandon(this.peer)));
         return;
       case 'lost':
         this.host.log({ event: 'link-lost', peer: this.peer, reason: end.reason });
