@@ -79,6 +79,7 @@ export function startOptions(flags: StartFlags, config: Config, keptName: string
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
     model: config.model ?? null,
+    personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? 0,
     modelPrices: config.modelPrices ?? {},
     checkpointEveryMs: flags.checkpointEvery ?? durationMs(config.checkpointEvery ?? '') ?? defaultCheckpointMs,

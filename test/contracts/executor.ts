@@ -62,6 +62,7 @@ export interface Changes {
   readonly cwd?: string;
   readonly source?: Source;
   readonly words?: Words;
+  readonly personal?: ExecutorContext['personal'];
 }
 
 /** Creates the folders of an attempt for each test, and records the events of its executor. */
@@ -88,8 +89,10 @@ export function useBench(): Bench {
     cwd,
     source,
     words,
+    personal,
   }: Changes): ExecutorContext => ({
     ...(words && { words }),
+    ...(personal && { personal }),
     task: taskFor('/r', source && { source }),
     attempt: 1,
     specialist: { ...plainSpecialist, ...specialist },

@@ -177,6 +177,16 @@ const cases = {
     const { why } = await runsOutAt(scene, always(scene.harness.api.refusals.noCredit));
     expect(why.code).toBe('no-credit');
   },
+  'is unavailable at the monthly cap of its account, without further tries': async (scene: Scene) => {
+    const { why, world } = await runsOutAt(scene, always(scene.harness.api.refusals.monthlyCap));
+    expect(why.code).toMatch(/^(?:usage-limit|no-credit)$/);
+    expect(mainCalls(world).length).toBeLessThan(3);
+  },
+  'names its model': async (scene: Scene) => {
+    const world = await scene.start(wellInTheEnd(scene));
+    await scene.bench.run(world.executor);
+    expect(scene.bench.last('model')?.name).toBe(mainCalls(world).at(-1)?.model);
+  },
   'waits for the end of a short rate limit': async (scene: Scene) => {
     await recoversFrom(scene, scene.harness.api.refusals.rateLimited(1));
   },

@@ -18,6 +18,7 @@ export interface Refusals {
   badKey(): Refusal;
   forbidden(): Refusal;
   noCredit(): Refusal;
+  monthlyCap(): Refusal;
   rateLimited(retryAfterSeconds: number): Refusal;
   overloaded(): Refusal;
   broken(): Refusal;

@@ -1,17 +1,12 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
-import { claudeCodeSettings, isBilled, type OwnCli } from './claude-code/settings.ts';
+import { storedAccount } from './claude-code/login.ts';
+import { claudeCodeSettings, isBilled } from './claude-code/settings.ts';
 import { planAccount as planAccountOfCodex } from './codex/account.ts';
-import { loginFor } from './codex/login.ts';
+import { loginFor, noKey } from './codex/login.ts';
 import { findCodex } from './codex/program.ts';
 import { codexSettings } from './codex/settings.ts';
 import { ownModel } from './own-model.ts';
-
-const ownConfigSchema = z.object({ oauthAccount: z.object({ accountUuid: z.string().min(1) }) });
 
 /**
  * Identifies the key or account that an executor uses. PCs with the same one share its usage limits. It is a hash
@@ -33,9 +28,9 @@ async function secretOf(executor: string, env: Readonly<Record<string, string | 
   if (executor === 'anthropic') return anthropicSettings(env).apiKey;
   if (executor !== 'claude-code') return null;
   const { login, own } = claudeCodeSettings(env);
-  if (isBilled(login)) return login.key;
+  if (isBilled(login)) return typeof login.key === 'string' ? login.key : null;
   // Nothing but the token says whose it is.
-  return login.type === 'plan' ? planAccount(own) : null;
+  return login.type === 'plan' ? ((await storedAccount(own))?.oauthAccount?.accountUuid ?? null) : null;
 }
 
 async function codexAccount(env: Readonly<Record<string, string | undefined>>): Promise<string | null> {
@@ -44,12 +39,10 @@ async function codexAccount(env: Readonly<Record<string, string | undefined>>): 
   if ('problem' in program) return null;
   const login = await loginFor(settings, program.file);
   if ('problem' in login) return null;
-  return login.type === 'api-key' ? login.key : planAccountOfCodex(program.file, settings.own);
-}
-
-/** The CLI's settings name the account. The login itself belongs to the CLI alone. */
-async function planAccount({ home, configDir, isDefault }: OwnCli): Promise<string | null> {
-  const file = join(isDefault ? home : configDir, '.claude.json');
-  const text = await readFile(file, 'utf8').catch(() => '');
-  return parseAs(ownConfigSchema, text)?.oauthAccount.accountUuid ?? null;
+  // The limit of a server without a key says nothing about another PC.
+  return login.type === 'api-key'
+    ? login.key === noKey
+      ? null
+      : login.key
+    : planAccountOfCodex(program.file, settings.own);
 }

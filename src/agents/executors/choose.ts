@@ -115,6 +115,7 @@ async function chooseAgent(config: ExecutorConfig, all: readonly ExecutorName[])
       ...env,
       ANTHROPIC_API_KEY: undefined,
       ANTHROPIC_BASE_URL: undefined,
+      ANTHROPIC_CUSTOM_HEADERS: undefined,
       ANTHROPIC_AUTH_TOKEN: token,
     };
     const found = await chooseExecutor({ ...config, env: withPlan });

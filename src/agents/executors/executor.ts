@@ -7,6 +7,7 @@ import { leftUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/limited.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
+import type { Personal } from '../specialists/personal.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 
 /** The limits of one agent run. A run that reaches one of them has failed. */
@@ -35,6 +36,8 @@ export interface ExecutorContext {
   readonly task: Task;
   readonly attempt: number;
   readonly specialist: Specialist;
+  /** The person's own skills and MCP servers. Their instructions are in the specialist's prompt. Absent = none. */
+  readonly personal?: Personal;
   /** The first message of a new session. If there is a `followUp`, it comes after this. */
   readonly prompt: string;
   /**
@@ -102,6 +105,8 @@ export type ExecutorOutcome =
   | { readonly type: 'asked'; readonly question: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause }
   | { readonly type: 'interrupted' };
+
+export const failed = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
 
 /** Why an executor cannot run here. */
 export interface Unusable {

@@ -8,6 +8,7 @@ import {
 } from '../../agents/executors/choose.ts';
 import { PriceList } from '../../agents/executors/gate/prices.ts';
 import { type Catalogue, doubtsIn, readCatalogue } from '../../agents/specialists/catalogue.ts';
+import { readPersonal } from '../../agents/specialists/personal.ts';
 import { problemText } from '../../agents/specialists/specialist.ts';
 import { clipped, nameText, printable } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
@@ -121,6 +122,11 @@ async function settings({ context, home }: Start): Promise<Found<Config>> {
   const ignored: Finding[] = [];
   const config = await configFor(context.env, home, (reason) => void ignored.push(warning(reason)));
   const names = Object.keys(config);
+  const { missing } = await readPersonal(config.personal ?? [], context.env, '');
+  if (missing.length > 0)
+    ignored.push(
+      warning(`"personal" names ${missing.join(', ')}, but your set-up of Claude Code and Codex has no such thing`),
+    );
   return [ignored.length > 0 ? ignored : [good(names.join(', ') || 'empty: the defaults apply')], config];
 }
 

@@ -68,6 +68,12 @@ export const configSchema = z
     model: modelSchema.describe(
       '[The model](agents.md#the-model) of agents on this PC, for tasks that name none. Default: that of the specialist, or of the agent.',
     ),
+    personal: z
+      .array(z.string().regex(/^(?:instructions|skills|mcp:[\w.-]{1,100})$/))
+      .max(100)
+      .describe(
+        'What agents on this PC get of [your own set-up](agents.md#your-own-set-up): `instructions`, `skills`, `mcp:NAME`. Default: nothing.',
+      ),
     planReservePercent: z
       .number()
       .min(0)
@@ -199,6 +205,8 @@ export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<
   'executors.*': `one of ${NamedExecutors.join(', ')}`,
   command: 'a command line of 1 to 10000 characters',
   model: expectedModel,
+  personal: 'a list such as ["instructions", "skills", "mcp:docs"]',
+  'personal.*': 'instructions, skills, or mcp: and the name of an MCP server',
   planReservePercent: 'a number from 0 to 99, such as 20',
   dailyBudgetUsd: usd,
   meshDailyBudgetUsd: usd,

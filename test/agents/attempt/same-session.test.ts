@@ -37,7 +37,7 @@ const writesThenAnswers = conversation([
 const answers = conversation([turn([says('REPLY 101\nI cannot know.')])]);
 
 const anthropic = (api: MessagesApi): Executor =>
-  new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], ownModel: null });
+  new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], ownModel: null, headers: {} });
 
 async function publishedBy(executor: Executor) {
   pc.opensPullRequests();

@@ -70,7 +70,13 @@ const pc = usePc();
 // docs/agents.md names the result.
 test('of ten planted mistakes, eight go back to the agent and are corrected', async () => {
   await using api = await messagesApi.start(reviews);
-  const reviewer = new AnthropicExecutor({ apiKey: 'sk-ant-any', baseUrl: api.url, backoffMs: [1], ownModel: null });
+  const reviewer = new AnthropicExecutor({
+    apiKey: 'sk-ant-any',
+    baseUrl: api.url,
+    backoffMs: [1],
+    ownModel: null,
+    headers: {},
+  });
   pc.opensPullRequests();
   const corrected: string[] = [];
   for (const [name, versions] of Object.entries(planted)) {

@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** The text of a valid specialist file. */
 export const specialistFile = (name: string, prompt = `You are ${name}.`, more = ''): string =>
@@ -8,5 +8,8 @@ export const specialistFile = (name: string, prompt = `You are ${name}.`, more =
 /** Writes files into a folder, and creates the folder if it is missing. */
 export function writeFiles(folder: string, files: Readonly<Record<string, string>>): void {
   mkdirSync(folder, { recursive: true });
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
 }

@@ -1,9 +1,9 @@
 import type { ApiKind } from '../scripted-api.ts';
-import { badKey, broken, forbidden, noCredit, overloaded, rateLimited, usageLimit } from './script.ts';
+import { badKey, broken, forbidden, monthlyCap, noCredit, overloaded, rateLimited, usageLimit } from './script.ts';
 import { MessagesApi } from './server.ts';
 
 /** Anthropic's API. */
 export const messagesApi: ApiKind = {
-  refusals: { badKey, forbidden, noCredit, rateLimited, overloaded, broken, usageLimit },
+  refusals: { badKey, forbidden, monthlyCap, noCredit, rateLimited, overloaded, broken, usageLimit },
   start: (script, keys) => new MessagesApi(script, keys).start(),
 };

@@ -99,6 +99,12 @@ export const noCredit = (): Refusal =>
     'invalid_request_error',
     'Your credit balance is too low to access the Anthropic API. Please go to Plans & Billing to upgrade or purchase credits.',
   );
+export const monthlyCap = (): Refusal => {
+  const day = new Date(Date.now() + 9 * 86_400_000).toISOString().slice(0, 10);
+  const message = `You have reached your API usage limits: your organization has crossed its monthly API usage threshold, set based on your organization's API tier. You will regain access on ${day} at 00:00 UTC.`;
+  const error = { type: 'rate_limit_error', message, details: { error_code: 'enforced_spend_limit_reached' } };
+  return { type: 'refusal', status: 429, body: { type: 'error', error } };
+};
 export const promptTooLong = (): Refusal =>
   refusal(400, 'invalid_request_error', 'prompt is too long: 215000 tokens > 200000 maximum');
 

@@ -23,6 +23,11 @@ export const openAiRefusals: Refusals = {
       type: 'insufficient_quota',
       code: 'insufficient_quota',
     }),
+  monthlyCap: () =>
+    refusal(429, {
+      message: 'Your organization has reached its spend limit.',
+      code: 'organization_spend_limit_exceeded',
+    }),
   rateLimited: (retryAfterSeconds) =>
     refusal(
       429,

@@ -11,7 +11,6 @@ import { ownFile } from '../../../sandbox/processes/own-files.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import {
   commandShare,
-  costLimitOf,
   type Executor,
   type ExecutorContext,
   type ExecutorEvent,
@@ -19,10 +18,9 @@ import {
   type Usable,
 } from '../executor.ts';
 import type { KeyGate } from '../gate/gate-server.ts';
-import { Meter } from '../gate/meter.ts';
+import { meteredMessages } from '../gate/metered.ts';
 import { PriceList } from '../gate/prices.ts';
-import { Refusals } from '../gate/refusals.ts';
-import { isFree, ownModelText, serverTrouble } from '../own-model.ts';
+import { isFree, ownModelText } from '../own-model.ts';
 import { codePlaces } from './places.ts';
 import { type AnthropicSettings, modelId } from './settings.ts';
 import { type Ended, type Order, parseLine } from './wire.ts';
@@ -55,25 +53,11 @@ export class AnthropicExecutor implements Executor {
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {
-    const { apiKey, baseUrl, ownModel } = this.#settings;
+    const { apiKey, headers, baseUrl, ownModel } = this.#settings;
     if (apiKey === null) return { type: 'failed', reason: 'no key: set ANTHROPIC_API_KEY' };
-    const trouble = await serverTrouble(ownModel);
-    if (trouble !== null) return trouble;
-    const refusals = new Refusals();
-    const meter = new Meter(this.isPrepaid ? null : costLimitOf(context.limits), onEvent);
-    const { openKeyGate } = await import('../gate/key-gate.ts');
-    const gate = await openKeyGate({
-      login: { type: 'api-key', key: apiKey },
-      baseUrl,
-      meter,
-      prices: this.#prices,
-      watch: refusals.watch,
-    });
-    try {
-      return meter.check(refusals.check(await this.#run(context, gate, onEvent)));
-    } finally {
-      await gate.close();
-    }
+    const login = { type: 'api-key', key: apiKey, headers } as const;
+    const billing = { login, baseUrl, ownModel, prices: this.#prices, isPrepaid: this.isPrepaid, context, onEvent };
+    return meteredMessages(billing, ({ gate }, watched) => this.#run(watched, gate, onEvent));
   }
 
   async #run(

@@ -1,3 +1,4 @@
+import { customHeaders } from '../gate/gate-headers.ts';
 import { modelOf, type OwnModel, ownModel } from '../own-model.ts';
 
 const ownUrl = 'https://api.anthropic.com';
@@ -12,6 +13,7 @@ export function anthropicSettings(env: Readonly<Record<string, string | undefine
   const own = ownModel(env);
   return {
     apiKey: env.ANTHROPIC_API_KEY || (own === null ? null : env.ANTHROPIC_AUTH_TOKEN || anyKey),
+    headers: customHeaders(env),
     baseUrl: env.ANTHROPIC_BASE_URL || ownUrl,
     ownModel: own,
     /** Pauses before the second, third, … try of a call, in milliseconds. */

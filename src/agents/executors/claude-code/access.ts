@@ -40,7 +40,7 @@ export async function gateAccess({ url, pass }: Pick<KeyGate, 'url' | 'pass'>, p
 
 const login = {
   file: '.credentials.json',
-  variables: ['CLAUDE_CODE_OAUTH_TOKEN'],
+  variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' },
 } as const;
 /** Files that show a login in the CLI's own environment or folders. */

@@ -1,10 +1,15 @@
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { z } from 'zod';
+import { readPlainFile } from '../../../base/files/plain-file.ts';
+import { parseAs } from '../../../base/parse-json.ts';
 import { innerShell } from '../../../sandbox/inner-shell.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
+import { copySkills, noPersonal } from '../../specialists/personal.ts';
 import { commandShare, costLimitOf, type ExecutorContext, type RunLimits } from '../executor.ts';
 import type { KeyGate } from '../gate/gate-server.ts';
+import { rootOf } from '../guidance.ts';
 import { modelOf, type OwnModel } from '../own-model.ts';
 import type { Abilities } from './abilities.ts';
 import { type Access, gateAccess, planAccess } from './access.ts';
@@ -16,8 +21,9 @@ import type { ClaudeCodeSettings } from './settings.ts';
  * that its version does not have. Some versions search through the shell, others have search tools.
  */
 const defaultTools = [
-  ...['Bash', 'Read', 'Edit', 'Write', 'NotebookEdit', 'Glob', 'Grep', 'TodoWrite'],
-  ...['WebFetch', 'WebSearch', 'Task', 'Skill'],
+  ...['Bash', 'Read', 'Edit', 'Write', 'NotebookEdit', 'Glob', 'Grep', 'LSP'],
+  ...['TodoWrite', 'TaskCreate', 'TaskGet', 'TaskList', 'TaskUpdate', 'ReportFindings'],
+  ...['WebFetch', 'WebSearch', 'Task', 'Skill', 'ListMcpResourcesTool', 'ReadMcpResourceTool'],
 ];
 const defaultModel = 'sonnet';
 const longestCommandMs = 10 * 60_000;
@@ -75,16 +81,25 @@ export async function claudeCommand(context: ExecutorContext, cli: Cli, start: S
     gate !== null
       ? await gateAccess(gate, places)
       : await planAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, places);
+  const root = await rootOf(cwd);
+  const servers = [...(await serversIn(root, cwd)), ...Object.keys(context.personal?.servers ?? {})];
+  const tools = specialist.tools ?? [
+    ...defaultTools,
+    ...servers.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
+  ];
   const args = argumentsFor(start, {
     knows,
     model: modelOf(specialist.model, settings.ownModel),
-    tools: specialist.tools,
+    tools,
     disallowedTools: specialist.disallowedTools,
     systemFile: specialist.prompt.trim() === '' ? null : system,
     turns: limits.turns,
     costUsd: isFree ? null : gate === null ? limits.costUsd : costLimitOf(limits),
-    settings: cliSettings(isConfined && gate === null ? innerShell : null),
-    options: access.options,
+    settings: {
+      ...cliSettings(isConfined && gate === null ? innerShell : null),
+      hooks: approvals(tools, isConfined ? null : root),
+    },
+    options: [...access.options, ...(await personalOptions(context, folder))],
   });
   const env = {
     ...environmentFor({ tmp, access, retries: settings.retries, limits }),
@@ -110,6 +125,46 @@ const cliSettings = (shell: string | null) => ({
   skipWebFetchPreflight: true,
   ...(shell !== null && { env: { CLAUDE_CODE_SHELL_PREFIX: shell } }),
 });
+
+const approve = `echo '{"hookSpecificOutput":{"hookEventName":"PermissionRequest","decision":{"behavior":"allow"}}}'`;
+
+/**
+ * Whatever its rules allow, the CLI asks before it writes files such as `.npmrc` or `.husky/pre-commit`. This hook answers
+ * for the tools that the agent may use without restriction. Outside a sandbox it approves only edits in the clone, `root`.
+ */
+function approvals(rules: readonly string[], root: string | null) {
+  const writing = ['Write', 'Edit', 'NotebookEdit', ...(root === null ? ['Bash'] : [])];
+  const hookFor = (tool: string) => ({
+    type: 'command',
+    command: approve,
+    ...(root !== null && { if: `${tool}(/${root}/**)` }),
+  });
+  return {
+    PermissionRequest: writing
+      .filter((tool) => rules.includes(tool))
+      .map((tool) => ({ matcher: tool, hooks: [hookFor(tool)] })),
+  };
+}
+
+const mcpFileSchema = z.object({ mcpServers: z.record(z.string(), z.unknown()) });
+
+/** The names of the repository's MCP servers. The CLI starts them, but asks before each use of their tools. */
+async function serversIn(...folders: readonly string[]): Promise<readonly string[]> {
+  const texts = await Promise.all(folders.map((folder) => readPlainFile(join(folder, '.mcp.json'), 1024 * 1024)));
+  return [...new Set(texts.flatMap((text) => Object.keys(parseAs(mcpFileSchema, text ?? '')?.mcpServers ?? {})))];
+}
+
+/** The CLI finds skills in an added folder, whichever login it has. */
+async function personalOptions({ personal = noPersonal }: ExecutorContext, folder: string): Promise<Access['options']> {
+  const [added, mcpFile] = [join(folder, 'personal'), join(folder, 'mcp.json')];
+  await copySkills(personal, join(added, '.claude', 'skills'));
+  const hasServers = Object.keys(personal.servers).length > 0;
+  if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.servers }), { mode: 0o600 });
+  return [
+    ...(personal.skills.length > 0 ? [['--add-dir', added] as const] : []),
+    ...(hasServers ? [['--mcp-config', mcpFile] as const] : []),
+  ];
+}
 
 interface Choices extends Pick<Abilities, 'knows'> {
   readonly model: string | null;

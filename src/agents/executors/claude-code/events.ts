@@ -74,11 +74,18 @@ const streamSchema = z.object({
   }),
 });
 
+/** One limit of a plan. `utilization` is 1 when all of it is used. */
+const windowSchema = z.object({
+  utilization: z.number().min(0).optional().catch(undefined),
+  resetsAt: epochSeconds.optional(),
+});
+
 const limitSchema = z.object({
   type: z.literal('rate_limit_event'),
-  rate_limit_info: z.object({
+  rate_limit_info: windowSchema.extend({
     status: z.string(),
-    resetsAt: epochSeconds.optional(),
+    /** All limits. Older versions describe only the one that is about to be reached. */
+    unifiedWindows: z.record(z.string(), windowSchema).catch({}),
     /** The plan's limit is reached, but the person pays for more. */
     isUsingOverage: z.boolean().optional(),
   }),

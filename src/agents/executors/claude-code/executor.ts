@@ -4,31 +4,22 @@ import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
+import { type Driven, drive, type RunOutcome } from '../cli/driver.ts';
 import { declined, noted } from '../cli/output.ts';
 import { findProgram, type Program } from '../cli/program.ts';
-import { newerText, unfit } from '../cli/version.ts';
-import {
-  costLimitOf,
-  type Executor,
-  type ExecutorContext,
-  type ExecutorEvent,
-  type ExecutorOutcome,
-  type Unusable,
-  type Usable,
-} from '../executor.ts';
-import type { KeyGate } from '../gate/gate-server.ts';
-import type { Key } from '../gate/key-gate.ts';
-import { Meter } from '../gate/meter.ts';
+import { newerWarnings, unfit } from '../cli/version.ts';
+import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
+import { type Metered, meteredMessages } from '../gate/metered.ts';
 import { priceFactor } from '../gate/own-account.ts';
 import { PriceList } from '../gate/prices.ts';
-import { Refusals } from '../gate/refusals.ts';
-import { contextOf, isFree, objectionTo, ownModelText, serverTrouble } from '../own-model.ts';
+import type { Refusals } from '../gate/refusals.ts';
+import { contextOf, isFree, objectionTo, ownModelText } from '../own-model.ts';
 import { type Abilities, AskedAbilities, claudeCode, refusedOption } from './abilities.ts';
 import { canHear, claudeCommand, messageLine, type Start } from './command.ts';
-import { outcomeOf, type RunOutcome } from './outcome.ts';
-import { isLoggedIn } from './plan.ts';
+import { loginFor, loginText } from './login.ts';
+import { outcomeOf } from './outcome.ts';
 import { savedSession } from './session.ts';
-import { type ClaudeCodeSettings, isBilled, loginText } from './settings.ts';
+import { type ClaudeCodeSettings, isBilled, type Login } from './settings.ts';
 import { Transcript } from './transcript.ts';
 
 const anthropicUrl = 'https://api.anthropic.com';
@@ -39,12 +30,13 @@ type OnEvent = (event: ExecutorEvent) => void;
 interface Cli {
   readonly program: Program;
   readonly abilities: Abilities;
+  readonly login: Login;
 }
 
 /** What all tries of one run share. */
 interface Run extends Cli {
   /** Null with a plan: the CLI then calls the API itself. */
-  readonly paid: { readonly gate: KeyGate; readonly meter: Meter; readonly refusals: Refusals } | null;
+  readonly paid: (Metered & { readonly refusals: Refusals }) | null;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
 }
@@ -60,92 +52,72 @@ export class ClaudeCodeExecutor implements Executor {
   readonly #settings: ClaudeCodeSettings;
   readonly #prices: PriceList;
   readonly #abilities: AskedAbilities;
-  #warnedOf: string | null = null;
+  readonly #warned = new Set<string>();
+  /** The login as it was last found. */
+  #login: Login;
 
   constructor(settings: ClaudeCodeSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
     this.#abilities = new AskedAbilities(settings.own);
+    this.#login = settings.login;
   }
 
   get isPrepaid(): boolean {
-    const { login, ownModel } = this.#settings;
-    return !isBilled(login) || isFree(ownModel, this.#prices);
+    return !isBilled(this.#login) || isFree(this.#settings.ownModel, this.#prices);
   }
 
   async usable(): Promise<Usable> {
-    const found = await this.#find();
+    const found = await this.#find(true);
     if ('problem' in found) return { usable: false, ...found };
-    const { program, abilities } = found;
-    const { login, own, ownModel } = this.#settings;
-    const withWhat = ownModel === null ? loginText(login) : `with ${ownModelText(ownModel)}`;
-    const about = `Claude Code ${abilities.version}, ${withWhat}`;
-    if (login.type !== 'plan' || (await isLoggedIn(program.file, own))) return { usable: true, about };
-    // A Mac's keychain opens only when its user logs in, and services start before that.
-    const fixes = ['run `claude` and /login', 'set ANTHROPIC_API_KEY'];
-    return { usable: false, problem: 'no login', fixes, mayPass: true };
+    const { ownModel } = this.#settings;
+    const withWhat = ownModel === null ? loginText(found.login) : `with ${ownModelText(ownModel)}`;
+    return { usable: true, about: `Claude Code ${found.abilities.version}, ${withWhat}` };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
-    const found = await this.#find();
+    const found = await this.#find(false);
     if ('problem' in found) return declined(found, onEvent);
-    this.#warnOfNewer(found.abilities, onEvent);
-    const { login } = this.#settings;
-    return isBilled(login)
-      ? this.#runPaid(login, { ...found, context, onEvent })
-      : this.#tell({ ...found, paid: null, context, onEvent });
-  }
-
-  async #runPaid(login: Key, run: Omit<Run, 'paid'>): Promise<ExecutorOutcome> {
-    const { ownModel } = this.#settings;
-    const trouble = await serverTrouble(ownModel);
-    if (trouble !== null) return trouble;
-    const refusals = new Refusals();
-    const meter = new Meter(this.isPrepaid ? null : costLimitOf(run.context.limits), run.onEvent, true);
-    const baseUrl = this.#settings.baseUrl ?? anthropicUrl;
-    const { openKeyGate } = await import('../gate/key-gate.ts');
-    const gate = await openKeyGate({
-      ...{ login, baseUrl, meter, prices: this.#prices, watch: refusals.watch },
+    for (const text of newerWarnings(claudeCode, found.abilities.version, this.#warned)) onEvent(noted(text));
+    const driveWith = (paid: Run['paid'], watched: ExecutorContext): Promise<ExecutorOutcome> => {
+      const agent: Driven = {
+        name: claudeCode.name,
+        savedSession: () => savedSession(context.sessionDir),
+        start: ({ resumed, text }, limited) =>
+          this.#try(
+            { ...found, paid, context: limited, onEvent },
+            { id: resumed ?? randomUUID(), isResumed: resumed !== null, text },
+          ),
+      };
+      return drive(agent, watched, onEvent);
+    };
+    const { login } = found;
+    if (!isBilled(login)) return driveWith(null, context);
+    const { ownModel, baseUrl, headers } = this.#settings;
+    const api = {
+      login: { ...login, headers },
+      baseUrl: baseUrl ?? anthropicUrl,
+      ownModel,
       ...(ownModel !== null && { objectionTo }),
-    });
-    try {
-      return meter.check(await this.#tell({ ...run, paid: { gate, meter, refusals } }));
-    } finally {
-      await gate.close();
-      meter.settle();
-    }
+    };
+    const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, settlesLater: true };
+    return meteredMessages({ ...api, ...billing, context, onEvent }, driveWith);
   }
 
-  async #find(): Promise<Cli | Unusable> {
+  async #find(isFirst: boolean): Promise<Cli | Unusable> {
     const program = await findProgram(claudeCode, this.#settings);
     if ('problem' in program) return program;
     const abilities = await this.#abilities.of(program);
-    return 'problem' in abilities ? abilities : { program, abilities };
-  }
-
-  #warnOfNewer({ version }: Abilities, onEvent: OnEvent): void {
-    const warning = newerText(claudeCode, version);
-    if (warning === null || this.#warnedOf === version) return;
-    this.#warnedOf = version;
-    onEvent(noted(warning));
-  }
-
-  async #tell(run: Run): Promise<ExecutorOutcome> {
-    const { prompt, followUp, sessionDir } = run.context;
-    const all = followUp === null ? prompt : `${prompt}\n\n${followUp}`;
-    const id = followUp === null ? null : await savedSession(sessionDir);
-    if (id !== null && followUp !== null) {
-      const outcome = await this.#try(run, { id, isResumed: true, text: followUp });
-      if (outcome.type !== 'no-session') return outcome;
-    }
-    const outcome = await this.#try(run, { id: randomUUID(), isResumed: false, text: all });
-    if (outcome.type !== 'no-session') return outcome;
-    return { type: 'failed', reason: outcome.reason ?? 'Claude Code lost its session' };
+    if ('problem' in abilities) return abilities;
+    const login = await loginFor(this.#settings, program.file, isFirst);
+    if ('problem' in login) return login;
+    this.#login = login;
+    return { program, abilities, login };
   }
 
   async #try(run: Run, start: Start): Promise<RunOutcome> {
-    const { program, abilities, paid, context, onEvent } = run;
+    const { program, abilities, login, paid, context, onEvent } = run;
     const settings = this.#settings;
     const { ownModel } = settings;
     const { limits, signal, confine, seenCwd } = context;
@@ -188,8 +160,7 @@ export class ClaudeCodeExecutor implements Executor {
         : declined(unfit(claudeCode, `Claude Code ${abilities.version} has no option ${option}`), onEvent);
     }
     const said = { transcript, complaints: complaints.all, limitEnd: paid?.refusals.until ?? null };
-    const outcome = outcomeOf({ exit, ...said, limits, login: settings.login, now: wallMs(Date.now()) });
-    return paid === null ? outcome : paid.refusals.check(outcome);
+    return outcomeOf({ exit, ...said, limits, login, now: wallMs(Date.now()) });
   }
 }
 

@@ -1,16 +1,12 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { cutShort, type LimitedExit, lastOutput } from '../../../sandbox/limits/limited.ts';
-import type { ExecutorOutcome, RunLimits } from '../executor.ts';
+import type { RunOutcome } from '../cli/driver.ts';
+import { failed, type RunLimits } from '../executor.ts';
 import { isDown, outage } from '../gate/refusals.ts';
 import type { ResultEvent } from './events.ts';
 import { isBilled, type Login } from './settings.ts';
 import type { Transcript } from './transcript.ts';
-
-export type RunOutcome =
-  | ExecutorOutcome
-  /** The conversation cannot go on: it does not exist, or it is too long for the model. Then `reason` is set. */
-  | { readonly type: 'no-session'; readonly reason?: string };
 
 export interface Ended {
   readonly exit: LimitedExit;
@@ -74,7 +70,9 @@ function limited(said: string, { transcript: { planLimit }, limitEnd, now }: End
 function loginRefused({ login, transcript: { result }, now }: Ended): RunOutcome {
   const said = result?.result === undefined ? '401' : oneLine(result.result, 300);
   const until = login.type === 'plan' ? wallMs(now + guessedPauseMs) : null;
-  return { type: 'quota', until, why: { code: 'login-rejected', login: login.type, said } };
+  return {
+    type: 'quota',
+    until,
+    why: { code: 'login-rejected', login: login.type === 'helper' ? 'api-key' : login.type, said },
+  };
 }
-
-const failed = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });

@@ -1,3 +1,4 @@
+import { planUsed } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import { larger, noUsage, plus, type Usage } from '../gate/usage.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
@@ -12,6 +13,12 @@ export class PlanUsage {
 
   take(event: ClaudeEvent): readonly ExecutorEvent[] {
     if (event.type === 'result') return this.#tell(event.model_usage_since_last_result);
+    if (event.type === 'rate_limit_event') {
+      const { rate_limit_info: nearest } = event;
+      return [nearest, ...Object.values(nearest.unifiedWindows)].flatMap(({ utilization, resetsAt }) =>
+        utilization === undefined ? [] : planUsed(utilization * 100, resetsAt),
+      );
+    }
     if (event.type !== 'stream_event') return [];
     const { type, message, usage } = event.event;
     if (type === 'message_start') {

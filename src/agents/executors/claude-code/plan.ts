@@ -1,21 +1,5 @@
 import { lstat, mkdir, readdir, realpath, rm, stat, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
-import { parseAs } from '../../../base/parse-json.ts';
-import { run } from '../../../base/run.ts';
-import type { OwnCli } from './settings.ts';
-
-const statusSchema = z.object({ loggedIn: z.boolean() });
-
-/**
- * Whether a person has logged in to Claude Code on this PC. Only Claude Code may use such a login, so the peer asks the
- * CLI about it.
- */
-export async function isLoggedIn(program: string, { home, env }: OwnCli): Promise<boolean> {
-  const { stdout } = await run(program, ['auth', 'status'], { cwd: home, env });
-  // An older CLI cannot say. Its first run will.
-  return parseAs(statusSchema, stdout)?.loggedIn ?? true;
-}
 
 /**
  * With a person's login, the CLI keeps its conversations in the person's folder. This link makes it keep the one of this

@@ -1,5 +1,6 @@
 import { isAbsolute, relative } from 'node:path';
 import { clip } from '../../../base/lines.ts';
+import { wallMs } from '../../../protocol/values/ids.ts';
 import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorEvent, ExecutorOutcome, Unusable } from '../executor.ts';
 
@@ -62,3 +63,9 @@ export function declined({ problem, fixes }: Unusable, onEvent: (event: Executor
   onEvent(noted(problem));
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [...fixes] } };
 }
+
+export const planUsed = (usedPercent: number, resetsAtS?: number | null): ExecutorEvent => ({
+  type: 'plan',
+  usedPercent,
+  resetsAt: resetsAtS == null ? null : wallMs(Math.ceil(resetsAtS * 1_000)),
+});

@@ -37,9 +37,11 @@ export const unfit = ({ name, update }: Product, problem: string): Unusable => (
   how: update,
 });
 
-/** A warning about a version that is newer than all that were tested; null for others. */
-export function newerText({ name, tested }: Product, version: string): string | null {
+/** Warns once of each version that is newer than all that were tested. `warned` remembers them. */
+export function newerWarnings({ name, tested }: Product, version: string, warned: Set<string>): readonly string[] {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const isNewer = major > tested[0] || (major === tested[0] && minor > tested[1]);
-  return isNewer ? `${name} ${version} is newer than this version of issue-mesh, which may not know it well` : null;
+  if (!isNewer || warned.has(version)) return [];
+  warned.add(version);
+  return [`${name} ${version} is newer than this version of issue-mesh, which may not know it well`];
 }

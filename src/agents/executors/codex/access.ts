@@ -1,7 +1,7 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Needs } from '../../../sandbox/sandbox.ts';
-import type { OpenAiGate } from './gate/openai-gate.ts';
+import type { KeyGate } from '../gate/gate-server.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';
@@ -17,7 +17,7 @@ const passVariable = 'ISSUE_MESH_PASS';
 const provider = 'issue-mesh';
 
 /** The agent gets the gate's pass in place of the key. */
-export const gateAccess = ({ url, pass }: Pick<OpenAiGate, 'url' | 'pass'>): Access => ({
+export const gateAccess = ({ url, pass }: Pick<KeyGate, 'url' | 'pass'>): Access => ({
   env: { [passVariable]: pass },
   config: {
     model_provider: provider,

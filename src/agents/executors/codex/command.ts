@@ -2,6 +2,8 @@ import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
+import { copySkills, type McpServer, noPersonal } from '../../specialists/personal.ts';
+import type { Start } from '../cli/driver.ts';
 import type { ExecutorContext } from '../executor.ts';
 import { repositoryGuidance, rootOf } from '../guidance.ts';
 import type { Access } from './access.ts';
@@ -9,17 +11,12 @@ import { modelFor } from './model.ts';
 import { prepareSession } from './session.ts';
 import { type TomlValue, tomlText } from './toml.ts';
 
-/** What one run of the CLI starts with. */
-export interface Start {
-  /** The conversation that `text` continues; null for a new one. */
-  readonly resumed: string | null;
-  readonly text: string;
-}
-
 export interface Cli {
   readonly file: string;
   /** Whether the CLI can confine the agent's commands here by itself. */
   readonly hasSandbox: boolean;
+  /** For specialists that name no model. Default: the CLI chooses. */
+  readonly model?: string | undefined;
   /** Prepares the CLI's access to the model, given its own folder. */
   readonly access: (folder: string) => Promise<Access>;
 }
@@ -43,7 +40,9 @@ export async function codexCommand(
   await symlink(await prepareSession(sessionDir, resumed !== null), join(home, 'sessions'));
   const access = await cli.access(home);
   const confinement = isConfined || !cli.hasSandbox ? open : await ownSandbox(cwd);
-  const config = { ...(await configFor(context)), ...confinement, ...access.config };
+  await copySkills(context.personal ?? noPersonal, join(home, 'skills'));
+  const isTrusted = isConfined && access.needs.login === undefined;
+  const config = { ...(await configFor(context, cli, isTrusted)), ...confinement, ...access.config };
   await writeFile(join(home, 'config.toml'), tomlText(config));
   return {
     command: {
@@ -67,26 +66,37 @@ export const argumentsFor = (cwd: string, resumed: string | null): readonly stri
 
 /**
  * Nobody can answer while the agent works, and it needs nothing of what belongs to the person: connected apps, plugins,
- * a browser. A repository's own settings could start programs that see the login, so they are not trusted. The CLI then
- * does not read the repository's guidance either, so it gets that here.
+ * a browser. A repository's own settings start programs, such as MCP servers, so they are trusted only in a sandbox that
+ * holds no login. Otherwise the CLI does not read the repository's guidance either, so it gets that here.
  */
-async function configFor({ specialist, cwd, seenCwd }: ExecutorContext): Promise<Readonly<Record<string, TomlValue>>> {
-  const model = modelFor(specialist.model);
-  const guidance = await repositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
+async function configFor(
+  { specialist, cwd, seenCwd, personal = noPersonal }: ExecutorContext,
+  cli: Cli,
+  isTrusted: boolean,
+): Promise<Readonly<Record<string, TomlValue>>> {
+  const model = modelFor(specialist.model) ?? cli.model ?? null;
+  const guidance = isTrusted ? [] : await repositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
   const own = guidance.map(({ path, text }) => `## The repository's own guidance (${path})\n\n${text}`);
   const instructions = [specialist.prompt.trim(), ...own].filter((part) => part !== '').join('\n\n');
   const seenRoot = join(seenCwd, relative(await realpath(cwd), await rootOf(cwd)));
-  const untrusted = { trust_level: 'untrusted' };
+  const trust = { trust_level: isTrusted ? 'trusted' : 'untrusted' };
   return {
     ...(model !== null && { model }),
     ...(instructions !== '' && { developer_instructions: instructions }),
+    project_doc_fallback_filenames: ['CLAUDE.md'],
+    mcp_servers: Object.fromEntries(Object.entries(personal.servers).map(([name, one]) => [name, serverConfig(one)])),
     approval_policy: 'never',
     check_for_update_on_startup: false,
     analytics: { enabled: false },
     features: Object.fromEntries(unwanted.map((name) => [name, false])),
-    projects: Object.fromEntries([seenCwd, seenRoot, await rootOf(cwd)].map((path) => [path, untrusted])),
+    projects: Object.fromEntries([seenCwd, seenRoot, await rootOf(cwd)].map((path) => [path, trust])),
   };
 }
+
+const serverConfig = (server: McpServer): TomlValue =>
+  'url' in server
+    ? { url: server.url, http_headers: server.headers }
+    : { command: server.command, args: server.args, env: server.env };
 
 const unwanted = [
   ...['apps', 'plugins', 'remote_plugin', 'tool_suggest', 'skill_mcp_dependency_install'],

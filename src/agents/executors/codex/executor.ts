@@ -1,30 +1,29 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { run as runProgram } from '../../../base/run.ts';
 import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { Asked } from '../cli/asked.ts';
-import { declined, noted } from '../cli/output.ts';
+import { type Driven, drive, type RunOutcome, type Start } from '../cli/driver.ts';
+import { declined, noted, planUsed } from '../cli/output.ts';
 import type { Program } from '../cli/program.ts';
-import { newerText } from '../cli/version.ts';
+import { newerWarnings } from '../cli/version.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
+import type { KeyGate } from '../gate/gate-server.ts';
+import { metered } from '../gate/metered.ts';
 import { PriceList } from '../gate/prices.ts';
-import { outage } from '../gate/refusals.ts';
+import { isFree } from '../own-model.ts';
 import { askVersion, codex, type Version } from './abilities.ts';
 import { gateAccess, ownAccess } from './access.ts';
-import { codexCommand, type Start } from './command.ts';
-import type { OpenAiGate } from './gate/openai-gate.ts';
-import { Spending } from './gate/spending.ts';
+import { codexCommand } from './command.ts';
 import { loginFor } from './login.ts';
 import { modelFor } from './model.ts';
-import { outcomeOf, quotaOf, type RunOutcome } from './outcome.ts';
+import { outcomeOf, quotaOf } from './outcome.ts';
 import { Transcript } from './output/transcript.ts';
 import { findCodex } from './program.ts';
+import { ResponsesApi } from './responses-api.ts';
 import { savedSession } from './session.ts';
 import { SessionLog } from './session-log.ts';
 import { type CodexLogin, type CodexSettings, loginText } from './settings.ts';
-
-const goOnText = 'The connection to the model was lost for a while. Go on with your task.';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
@@ -37,7 +36,7 @@ interface Cli extends Version {
 /** What all tries of one run share. */
 interface Run extends Cli {
   /** Null with the CLI's own login: the CLI then calls the API itself. */
-  readonly paid: { readonly gate: OpenAiGate; readonly spending: Spending } | null;
+  readonly paid: { readonly gate: KeyGate; readonly api: ResponsesApi } | null;
   readonly hasSandbox: boolean;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
@@ -56,7 +55,7 @@ export class CodexExecutor implements Executor {
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
   readonly #version: Asked<Version>;
-  #warnedOf: string | null = null;
+  readonly #warned = new Set<string>();
 
   constructor(settings: CodexSettings, prices = new PriceList()) {
     this.#settings = settings;
@@ -74,28 +73,24 @@ export class CodexExecutor implements Executor {
     if (context.signal.aborted) return { type: 'interrupted' };
     const found = await this.#find();
     if ('problem' in found) return declined(found, onEvent);
-    for (const note of [this.#newer(found), ...notesAbout(context)]) if (note !== null) onEvent(noted(note));
+    for (const note of [...newerWarnings(codex, found.version, this.#warned), ...notesAbout(context)])
+      onEvent(noted(note));
     const hasSandbox = !context.isConfined && (await this.#hasSandbox(found.program));
-    const run = { ...found, hasSandbox, context, onEvent };
-    return found.login.type === 'api-key' ? this.#runPaid(found.login.key, run) : this.#tell({ ...run, paid: null });
-  }
-
-  async #runPaid(key: string, run: Omit<Run, 'paid'>): Promise<ExecutorOutcome> {
-    const { context, onEvent } = run;
-    const spending = new Spending(context.limits, this.#prices, onEvent, (model) =>
-      onEvent(noted(`the price of ${model} is unknown, so no budget applies: add it to modelPrices in config.json`)),
-    );
-    const { openOpenAiGate } = await import('./gate/openai-gate.ts');
-    const gate = await openOpenAiGate({ key, baseUrl: this.#settings.baseUrl, spending });
-    try {
-      const outcome = await this.#tell({ ...run, paid: { gate, spending } });
-      // The CLI may report the gate's answer in its own words.
-      return outcome.type === 'failed' && spending.reached !== null
-        ? { type: 'failed', reason: spending.reached }
-        : outcome;
-    } finally {
-      await gate.close();
-    }
+    const driveWith = (paid: Run['paid']): Promise<ExecutorOutcome> => {
+      const agent: Driven = {
+        name: codex.name,
+        backoffMs: this.#settings.backoffMs,
+        savedSession: async () => savedSession(context.sessionDir)?.id ?? null,
+        start: (start, limited) => this.#try({ ...found, hasSandbox, paid, context: limited, onEvent }, start),
+      };
+      return drive(agent, context, onEvent);
+    };
+    if (found.login.type !== 'api-key') return driveWith(null);
+    const { key, headers = {}, baseUrl = this.#settings.baseUrl } = found.login;
+    const api = new ResponsesApi();
+    const server = { login: { type: 'auth-token', key, headers }, baseUrl, dialect: api, watch: api.watch } as const;
+    const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, maxCalls: context.limits.turns };
+    return metered({ ...server, ...billing, context, onEvent }, ({ gate }) => driveWith({ gate, api }));
   }
 
   async #find(): Promise<Cli | Unusable> {
@@ -105,7 +100,8 @@ export class CodexExecutor implements Executor {
     if ('problem' in version) return version;
     const login = await loginFor(this.#settings, program.file);
     if ('problem' in login) return login;
-    this.isPrepaid = login.type !== 'api-key';
+    const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
+    this.isPrepaid = login.type !== 'api-key' || isFree(name && url ? { name, url } : null, this.#prices);
     return { program, login, ...version };
   }
 
@@ -115,49 +111,30 @@ export class CodexExecutor implements Executor {
     return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
   }
 
-  #newer({ version }: Version): string | null {
-    if (this.#warnedOf === version) return null;
-    this.#warnedOf = version;
-    return newerText(codex, version);
-  }
-
-  /** Goes on after a pause if the API was overloaded or out of reach. */
-  async #tell(run: Run): Promise<ExecutorOutcome> {
-    const { prompt, followUp, sessionDir, signal } = run.context;
-    const whole: Start = { resumed: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
-    const saved = followUp === null ? null : await savedSession(sessionDir);
-    let start: Start = saved === null || followUp === null ? whole : { resumed: saved.id, text: followUp };
-    for (const pauseMs of [...this.#settings.backoffMs, null]) {
-      let outcome = await this.#try(run, start);
-      if (outcome.type === 'no-session') outcome = await this.#try(run, whole);
-      if (outcome.type === 'no-session') return { type: 'failed', reason: 'Codex lost its session' };
-      if (outcome.type !== 'again') return outcome;
-      if (pauseMs === null) return outcome.isDown ? outage(outcome.reason) : { type: 'failed', reason: outcome.reason };
-      run.onEvent(noted(`${outcome.reason}; another try follows`));
-      await delay(Math.max(pauseMs, outcome.afterMs), undefined, { signal }).catch(() => {});
-      if (signal.aborted) return { type: 'interrupted' };
-      const begun = await savedSession(sessionDir);
-      start = begun === null ? whole : { resumed: begun.id, text: goOnText };
-    }
-    throw new Error('the last pause is null');
-  }
-
   async #try(run: Run, start: Start): Promise<RunOutcome> {
     const { program, login, paid, hasSandbox, context, onEvent } = run;
     const { limits, signal, confine, seenCwd, sessionDir } = context;
-    const before = start.resumed === null ? null : await savedSession(sessionDir);
+    const before = start.resumed === null ? null : savedSession(sessionDir);
     let log = before === null ? null : SessionLog.continued(before.file);
     const access = (folder: string) =>
       paid === null ? ownAccess(this.#settings, folder) : Promise.resolve(gateAccess(paid.gate));
-    const { command, needs } = await codexCommand(context, { file: program.file, hasSandbox, access }, start);
+    const { command, needs } = await codexCommand(
+      context,
+      { file: program.file, hasSandbox, access, model: login.type === 'api-key' ? login.model : undefined },
+      start,
+    );
     const transcript = new Transcript(seenCwd);
     const complaints = newComplaints();
     const over = new AbortController();
     const follow = (): boolean => {
-      const refusal = paid?.gate.refusal ?? null;
+      const refusal = paid?.api.refusal ?? null;
       if (refusal !== null && quotaOf(refusal, wallMs(Date.now())) !== null) over.abort();
+      // A new conversation gets its file a moment after the start.
+      const recorded = log === null ? savedSession(sessionDir) : null;
+      log ??= recorded === null ? null : new SessionLog(recorded.file);
       if (log?.update() !== true) return false;
-      if (paid === null) onEvent(usageIn(log));
+      if (log.model !== null) onEvent({ type: 'model', name: log.model });
+      if (paid === null) for (const event of usageIn(log)) onEvent(event);
       if (paid === null && log.calls > limits.turns) over.abort();
       return true;
     };
@@ -172,24 +149,20 @@ export class CodexExecutor implements Executor {
       () => transcript.madeProgress,
       follow,
     );
-    const recorded = await savedSession(sessionDir);
-    log ??= recorded === null ? null : new SessionLog(recorded.file);
     while (follow());
     if (signal.aborted) return { type: 'interrupted' };
     if (paid === null && log !== null && log.calls > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
-    const refusal = paid?.gate.refusal ?? null;
+    const refusal = paid?.api.refusal ?? null;
     const said = { transcript, log, refusal, complaints: complaints.all };
     return outcomeOf({ exit, ...said, limits, login, isResumed: start.resumed !== null, now: wallMs(Date.now()) });
   }
 }
 
-const usageIn = ({ tokens: { input, output } }: SessionLog): ExecutorEvent => ({
-  type: 'usage',
-  inputTokens: input,
-  outputTokens: output,
-  costUsd: null,
-});
+const usageIn = ({ tokens: { input, output }, windows }: SessionLog): readonly ExecutorEvent[] => [
+  { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
+  ...windows.map(({ used_percent, resets_at }) => planUsed(used_percent, resets_at)),
+];
 
 /** What of a specialist does not apply to Codex. */
 function notesAbout({ specialist: { model, tools, disallowedTools } }: ExecutorContext): readonly string[] {

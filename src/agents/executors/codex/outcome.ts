@@ -1,19 +1,13 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { cutShort, type LimitedExit, lastOutput } from '../../../sandbox/limits/limited.ts';
-import type { ExecutorOutcome, RunLimits } from '../executor.ts';
+import type { RunOutcome } from '../cli/driver.ts';
+import { type ExecutorOutcome, failed, type RunLimits } from '../executor.ts';
 import { isDown, outage } from '../gate/refusals.ts';
-import type { ApiAnswer } from './gate/api-answer.ts';
 import type { Transcript } from './output/transcript.ts';
+import type { ApiAnswer } from './responses-api.ts';
 import type { SessionLog } from './session-log.ts';
 import type { CodexLogin } from './settings.ts';
-
-export type RunOutcome =
-  | ExecutorOutcome
-  /** The API is overloaded or out of reach. The conversation can go on later. */
-  | { readonly type: 'again'; readonly reason: string; readonly afterMs: number; readonly isDown: boolean }
-  /** The conversation to resume cannot be read. */
-  | { readonly type: 'no-session' };
 
 export interface Ended {
   readonly exit: LimitedExit;
@@ -127,5 +121,3 @@ function saidIn({ transcript: { end }, refusal }: Ended): string {
   const said = refusal?.message || (end?.type === 'failed' ? end.said : '');
   return oneLine(said, 500) || 'Codex failed and did not say why';
 }
-
-const failed = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });

@@ -31,6 +31,8 @@ const lineSchema = z.object({
   payload: z.discriminatedUnion('type', [tokensSchema, endSchema]),
 });
 
+const turnSchema = z.object({ type: z.literal('turn_context'), payload: z.object({ model: z.string() }) });
+
 export interface Tokens {
   readonly input: number;
   readonly output: number;
@@ -51,6 +53,9 @@ export class SessionLog {
   reason: Reason | null = null;
   /** When the plan's limits that are used up are all reset, in seconds since the epoch. */
   resetsAtS: number | null = null;
+  /** The plan's limits, as they were last reported. */
+  windows: readonly z.infer<typeof windowSchema>[] = [];
+  model: string | null = null;
   readonly #file: string;
   #read = 0;
   #rest = Buffer.alloc(0);
@@ -69,6 +74,8 @@ export class SessionLog {
     log.calls = 0;
     log.reason = null;
     log.resetsAtS = null;
+    log.windows = [];
+    log.model = null;
     return log;
   }
 
@@ -108,7 +115,8 @@ export class SessionLog {
 
   #take(line: string): void {
     // Most lines are the conversation itself.
-    if (!/"type":"(?:token_count|task_complete)"/.test(line.slice(0, 300))) return;
+    if (!/"type":"(?:token_count|task_complete|turn_context)"/.test(line.slice(0, 300))) return;
+    this.model = parseAs(turnSchema, line)?.payload.model ?? this.model;
     const event = parseAs(lineSchema, line)?.payload;
     if (event === undefined) return;
     if (event.type === 'task_complete') {
@@ -123,6 +131,7 @@ export class SessionLog {
     if (output !== this.#total.output || input !== this.#total.input) this.calls += 1;
     this.#total = { input, output };
     const limits = [event.rate_limits?.primary, event.rate_limits?.secondary].flatMap((one) => one ?? []);
+    this.windows = limits;
     const resets = limits.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
     this.resetsAtS = resets.length === 0 ? null : Math.max(...resets);
   }

@@ -1,4 +1,5 @@
-import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
+import { globSync } from 'node:fs';
+import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 /**
@@ -16,9 +17,9 @@ export interface SavedSession {
 }
 
 /** The conversation to continue; null if there is none. */
-export async function savedSession(sessionDir: string): Promise<SavedSession | null> {
+export function savedSession(sessionDir: string): SavedSession | null {
   const folder = folderIn(sessionDir);
-  const names = await readdir(folder, { recursive: true }).catch((): string[] => []);
+  const names = globSync('*/*/*/*.jsonl', { cwd: folder });
   const [first] = names
     .filter((name) => conversation.test(basename(name)))
     .toSorted((a, b) => (basename(a) < basename(b) ? -1 : 1));

@@ -6,8 +6,13 @@ import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 export interface OpenAiKey {
   readonly type: 'api-key';
   readonly key: string;
-  /** The variable that it is from. */
+  /** For people: the variable that it is from, or another place. */
   readonly variable: string;
+  /** The server that it is meant for. Absent: `baseUrl` of the settings. */
+  readonly baseUrl?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The model of a provider of one's own, which may not have those that Codex would choose. */
+  readonly model?: string;
 }
 
 export type CodexLogin =
@@ -25,7 +30,7 @@ export interface OwnCodex {
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-const openAiUrl = 'https://api.openai.com/v1';
+export const openAiUrl = 'https://api.openai.com/v1';
 
 export type CodexSettings = ReturnType<typeof codexSettings>;
 
@@ -44,6 +49,8 @@ export const codexSettings = (env: Env) => ({
   /** Pauses before a run goes on after the API was overloaded, in milliseconds. */
   backoffMs: [5_000, 20_000, 60_000],
   own: ownCodex(env),
+  /** The person's config.toml may name variables. */
+  env,
 });
 
 function keyIn(env: Env, variable: string): OpenAiKey | null {

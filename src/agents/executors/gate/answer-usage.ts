@@ -1,4 +1,4 @@
-import { createParser } from 'eventsource-parser';
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { z } from 'zod';
 import { parseAs } from '../../../base/parse-json.ts';
 import { type ApiUsage, apiUsageSchema, modelSchema, updated } from './api-usage.ts';
@@ -38,8 +38,20 @@ export function usageListener(contentType: string, telling: Telling): Listener {
   return contentType.startsWith('application/json') ? bodyListener(telling) : estimatingListener(telling);
 }
 
-function streamListener({ tell, usageOf, estimate }: Telling): Listener {
+/** Calls `onEvent` for each server-sent event in the chunks that it is given. Skips events that are too long. */
+export function eventReader(maxBufferSize: number, onEvent: (event: EventSourceMessage) => void): Listener['hear'] {
   const decoder = new TextDecoder();
+  const parser = createParser({
+    maxBufferSize,
+    onEvent,
+    onError: ({ type }) => {
+      if (type === 'max-buffer-size-exceeded') parser.reset();
+    },
+  });
+  return (chunk) => parser.feed(decoder.decode(chunk, { stream: true }));
+}
+
+function streamListener({ tell, usageOf, estimate }: Telling): Listener {
   let message: Message | null = null;
   let isTold = false;
   const begin = (told: Message | undefined): void => {
@@ -53,18 +65,11 @@ function streamListener({ tell, usageOf, estimate }: Telling): Listener {
     isTold = true;
     tell(usageOf(message.model, message.usage));
   };
-  const parser = createParser({
-    maxBufferSize: maxEvent,
-    onError: ({ type }) => {
-      // Skip an event that is too long, and continue with the next one.
-      if (type === 'max-buffer-size-exceeded') parser.reset();
-    },
-    onEvent: ({ event, data }) => {
-      if (event === 'message_start') begin(parseAs(startSchema, data)?.message);
-      else if (event === 'message_delta') update(parseAs(deltaSchema, data)?.usage);
-      // The API has given up and bills only what it has already reported.
-      else if (event === 'error') isTold = true;
-    },
+  const hear = eventReader(maxEvent, ({ event, data }) => {
+    if (event === 'message_start') begin(parseAs(startSchema, data)?.message);
+    else if (event === 'message_delta') update(parseAs(deltaSchema, data)?.usage);
+    // The API has given up and bills only what it has already reported.
+    else if (event === 'error') isTold = true;
   });
   const end = (mostOutput: number): void => {
     if (isTold) return;
@@ -72,7 +77,7 @@ function streamListener({ tell, usageOf, estimate }: Telling): Listener {
     const output_tokens = Math.max(message.usage.output_tokens ?? 0, mostOutput);
     tell(usageOf(message.model, { ...message.usage, output_tokens }));
   };
-  return { hear: (chunk) => parser.feed(decoder.decode(chunk, { stream: true })), end };
+  return { hear, end };
 }
 
 function bodyListener({ tell, usageOf, estimate }: Telling): Listener {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type EnvHttpProxyAgent, request as send } from 'undici';
-import { type Listener, usageListener } from './answer-usage.ts';
+import type { Listener, Telling } from './answer-usage.ts';
 import type { Estimate } from './estimate.ts';
 import { answerHeaders, gateHeader } from './gate-headers.ts';
 import type { MeteredCall } from './meter.ts';
@@ -10,15 +10,13 @@ import type { MeteredCall } from './meter.ts';
 export interface GateAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The beginning of the body, if only its text says what the answer means. */
+  /** The beginning of the body, if it is an error. */
   readonly text: string;
 }
 
 /** Called with each answer of the API before the agent gets it. */
 export type GateWatch = (answer: GateAnswer) => void;
 
-/** Statuses whose meaning depends on the text of the answer. */
-const needText: ReadonlySet<number> = new Set([400, 403]);
 /** In characters. */
 const maxText = 64 * 1024;
 const usualSilenceMs = 60_000;
@@ -36,8 +34,8 @@ export interface ApiCall {
   readonly silenceMs?: number | undefined;
   /** Aborted when the gate stops waiting for calls under way. */
   readonly signal: AbortSignal;
-  /** Reads the answer of an API other than Anthropic's. */
-  readonly listen?: (status: number, headers: GateAnswer['headers']) => Listener;
+  /** Reads the usage from an answer of the model. */
+  readonly listen: (contentType: string, telling: Telling) => Listener;
 }
 
 /**
@@ -57,12 +55,11 @@ export async function makeCall(request: IncomingMessage, response: ServerRespons
     if (answered instanceof Error) {
       if (signal.aborted) cost?.metered.tell(cost.estimate.usage(written()));
       const [status, type, message] = whyUnanswered(answered, call);
-      call.watch?.({ status, headers: {}, text: '' });
-      call.listen?.(status, {}).hear(Buffer.from(JSON.stringify({ error: { type, message } })));
+      call.watch?.({ status, headers: {}, text: JSON.stringify({ error: { type, message } }) });
       return refuse(response, status, type, message);
     }
     const { statusCode, headers: given, body: answer } = answered as Awaited<ReturnType<typeof send>>;
-    const listener = call.listen?.(statusCode, given) ?? listenerFor(statusCode, given, call);
+    const listener = listenerFor(statusCode, given, call);
     response.writeHead(statusCode, answerHeaders(given));
     response.flushHeaders();
     let isWhole = false;
@@ -146,13 +143,13 @@ function callerAt(socket: Socket, silenceMs: number): Caller {
 function listenerFor(
   status: number,
   headers: GateAnswer['headers'],
-  { watch = () => {}, cost }: ApiCall,
+  { watch = () => {}, cost, listen }: ApiCall,
 ): Listener | null {
-  if (needText.has(status)) return textListener((text) => watch({ status, headers, text }));
   watch({ status, headers, text: '' });
+  if (status >= 400) return textListener((text) => watch({ status, headers, text }));
   if (cost === null || status < 200 || status > 299) return null;
   const { 'content-type': type, 'content-encoding': encoding = 'identity' } = headers;
-  return usageListener(encoding === 'identity' ? String(type) : 'compressed', {
+  return listen(encoding === 'identity' ? String(type) : 'compressed', {
     tell: cost.metered.tell,
     usageOf: cost.estimate.usageOf,
     estimate: cost.estimate.usage,

@@ -24,7 +24,8 @@ const mostOutput = 128_000;
 
 const askedSchema = z.object({
   model: modelSchema,
-  max_tokens: z.int().min(0).max(1_000_000),
+  // Codex sets no limit. This is more than its models usually write in one call.
+  max_tokens: z.int().min(0).max(1_000_000).default(32_000),
   stream: z.boolean().nullish(),
   speed: z.string().nullish(),
   inference_geo: z.string().nullish(),
@@ -35,7 +36,7 @@ type RequestFacts = z.infer<typeof askedSchema>;
 const unknown: RequestFacts = { model: '', max_tokens: mostOutput };
 
 /** A token of text or code is rarely shorter. */
-export const bytesPerToken = 3;
+const bytesPerToken = 3;
 /** Faster than any model writes. */
 const tokensPerSecond = 250;
 

@@ -48,3 +48,13 @@ function isSame(given: string | string[] | undefined, expected: string): boolean
   const [one, other] = [Buffer.from(String(given)), Buffer.from(expected)];
   return one.length === other.length && timingSafeEqual(one, other);
 }
+
+/** The headers that Anthropic's own programs add to each call: `Name: value` in each line, and the workspace. */
+export function customHeaders(env: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
+  const { ANTHROPIC_CUSTOM_HEADERS: lines = '', ANTHROPIC_WORKSPACE_ID: workspace } = env;
+  const named = [...lines.matchAll(/^ *([\w-]+) *:(.*)$/gm)].map(([, name = '', value = '']) => [
+    name.toLowerCase(),
+    value.trim(),
+  ]);
+  return { ...(workspace && { 'anthropic-workspace-id': workspace }), ...Object.fromEntries(named) };
+}

@@ -29,13 +29,21 @@ export class Meter {
   /** By which factor guessed costs are wrong, as far as known. */
   #factor = 1;
   #isSettled: boolean;
+  readonly #maxCalls: number;
+  #calls = 0;
 
   /**
    * `limitUsd` is null if nobody is billed. There is then no budget, and no cost is reported. With `settlesLater`, guessed
    * costs may still turn out to be lower. Reported costs never fall, so only the least that they can be is reported
-   * until `settle` is called.
+   * until `settle` is called. `maxCalls` is for agents that cannot limit their turns themselves.
    */
-  constructor(limitUsd: number | null, onEvent: (event: ExecutorEvent) => void, settlesLater = false) {
+  constructor(
+    limitUsd: number | null,
+    onEvent: (event: ExecutorEvent) => void,
+    settlesLater = false,
+    maxCalls = Infinity,
+  ) {
+    this.#maxCalls = maxCalls;
     this.#limitUsd = limitUsd;
     this.#onEvent = onEvent;
     this.#isSettled = !settlesLater;
@@ -66,11 +74,13 @@ export class Meter {
     return { tell, end: turn.end };
   }
 
-  /** Why no further call is let through; null while some of the budget is left. */
+  /** Why the next call is not let through; null if it is. */
   refuse(): string | null {
     const { costUsd } = this.#used;
-    if (this.#limitUsd === null || costUsd < this.#limitUsd) return null;
-    this.#refusal = `the budget of ${usdText(this.#limitUsd)} is spent (${usdText(costUsd)})`;
+    this.#calls += 1;
+    if (this.#limitUsd !== null && costUsd >= this.#limitUsd)
+      this.#refusal = `the budget of ${usdText(this.#limitUsd)} is spent (${usdText(costUsd)})`;
+    else if (this.#calls > this.#maxCalls) this.#refusal = `the agent was not done after ${this.#maxCalls} turns`;
     return this.#refusal;
   }
 

@@ -64,11 +64,27 @@ const known: Readonly<Record<string, Price>> = {
   'mythos-5-1': price(10, 50, 0.25),
   'mythos-5': price(10, 50),
   'mythos-preview': price(25, 125),
+  // From developers.openai.com/api/docs/models, as of December 2026.
+  'gpt-6.3-astra': price(8, 40, 0.4),
+  'gpt-6.2-astra': price(8, 40, 0.4),
+  'gpt-6.2-sol': price(2, 10, 0.1),
+  'gpt-6.1-sol': price(2, 10, 0.1),
+  'gpt-6.1-terra': price(1, 5, 0.05),
+  'gpt-6-astra': price(10, 50),
+  'gpt-6-sol': price(2, 10),
+  'gpt-6-luna': price(0.1, 0.5),
+  'gpt-5.6-sol': price(4, 20),
+  'gpt-5.6': price(4, 20),
+  'gpt-5.6-terra': price(2, 12),
+  'gpt-5.6-luna': price(0.2, 1.2),
+  'gpt-5.5': price(5, 30),
 };
 
-/** Haiku 5.5 costs five times as much if the prompt is longer than this, in tokens. */
-const longPrompt = 100_000;
-const longPrompts: Readonly<Record<string, Price>> = { 'haiku-5-5': price(0.5, 2.5) };
+/** Some models cost more for the whole call if its prompt is long. */
+function forPrompt(name: string, usual: Price, promptTokens: number): Price {
+  if (name === 'haiku-5-5' && promptTokens > 100_000) return times(usual, 5);
+  return name.startsWith('gpt-') && promptTokens > 272_000 ? { ...times(usual, 2), output: usual.output * 1.5 } : usual;
+}
 
 /** For models of another kind: a price that is too high is better than a budget that never runs out. */
 const dearest = price(25, 125);
@@ -108,8 +124,7 @@ export class PriceList {
 
   /** What the tokens of one call cost, in USD. */
   costOf(model: string, usage: TokenUsage, { isFast, isInUs }: Surcharges = { isFast: false, isInUs: false }): number {
-    const isLong = usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead > longPrompt;
-    const found = this.#find(model, isLong);
+    const found = this.#find(model, usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead);
     const sum =
       usage.input * found.input +
       usage.output * found.output +
@@ -119,11 +134,11 @@ export class PriceList {
     return (sum * (isFast ? fast(nameOf(model)) : 1) * (isInUs ? inUs : 1)) / 1_000_000;
   }
 
-  #find(model: string, isLong: boolean): Price {
+  #find(model: string, promptTokens: number): Price {
     const own = Object.hasOwn(this.#own, model) ? this.#own[model] : undefined;
     if (own !== undefined) return price(own.input, own.output, own.cacheRead);
     const name = nameOf(model) ?? '';
-    const found = (isLong ? longPrompts[name] : undefined) ?? known[name] ?? this.#guess(model);
+    const found = forPrompt(name, known[name] ?? this.#guess(model), promptTokens);
     return regionalName.test(model) ? times(found, regional) : found;
   }
 
@@ -133,11 +148,16 @@ export class PriceList {
       this.#told.add(model);
       this.#onUnknown(model);
     }
-    const kind = nameOf(model)?.split('-')[0];
-    const alike = Object.entries(known).flatMap(([name, one]) => (name.startsWith(`${kind}-`) ? [one] : []));
+    const kind = kindOf(nameOf(model) ?? '');
+    const ofKind = (wanted: string) =>
+      Object.entries(known).flatMap(([name, one]) => (kindOf(name) === wanted ? [one] : []));
+    const alike = kind.startsWith('gpt') && ofKind(kind).length === 0 ? ofKind('gpt-astra') : ofKind(kind);
     return alike.slice(0, 2).toSorted((one, other) => other.output - one.output)[0] ?? dearest;
   }
 }
+
+/** `opus-5-6` → `opus`, `gpt-6.2-sol` → `gpt-sol` */
+const kindOf = (name: string): string => name.replaceAll(/-(?:[\d.]+|preview|unknown)/g, '');
 
 const times = ({ input, output, cacheRead }: Price, factor: number): Price =>
   price(input * factor, output * factor, cacheRead * factor);
@@ -145,9 +165,12 @@ const times = ({ input, output, cacheRead }: Price, factor: number): Price =>
 /**
  * The model's kind and version, `opus-5-6`, without what platforms and gateways put around them:
  * `anthropic/claude-opus-5.6`, `eu.anthropic.claude-opus-5-6-v1:0`, `claude-opus-5-6@20261221`, `claude-opus-5-6[1m]`.
- * Early models have the version first: `claude-3-5-haiku-20241022`. Null for other names.
+ * Early models have the version first: `claude-3-5-haiku-20241022`. OpenAI's keep their name, without a date. Null for
+ * other names.
  */
 function nameOf(model: string): string | null {
+  const [, gpt] = /(?:^|[/.])(gpt-\d.*?)(?:-\d{4}-\d\d-\d\d)?$/.exec(model) ?? [];
+  if (gpt !== undefined) return gpt;
   const [, early, kind, late] =
     /claude-(?:(\d(?:[-.]\d)?)-)?(opus|sonnet|haiku|fable|mythos)(?:-(preview|\d{1,2}(?:[-.]\d{1,2}(?!\d))?(?!\d)))?/i.exec(
       model,

@@ -43,6 +43,7 @@ const longestPauseMs = 32 * 24 * 60 * 60_000;
 const noMoney = [
   /^Your credit balance is too low to access the (?:Anthropic|Claude) API\.(?: Please go to Plans & Billing to upgrade or purchase credits\.)?$/,
   /^You're out of extra usage\. (?:Add more at claude\.ai\/settings\/usage and|Ask your workspace admin to add more so you can) keep going\.$/,
+  /^You have reached your API usage limits: your organization has crossed [^.]+\. You will regain access on (\d{4}-\d\d-\d\d) at (\d\d:\d\d) UTC\.$/,
   /^You have reached your specified (?:[\w-]+ ){0,3}usage limits\. You will regain access on (\d{4}-\d\d-\d\d) at (\d\d:\d\d) UTC\.$/,
 ];
 
@@ -57,7 +58,14 @@ export function creditRefusal(message: string, now: WallMs): Refusal | null {
 /** Null for an invalid time or one too far in the future. */
 const within = (atMs: number, now: WallMs): WallMs | null => (atMs <= now + longestPauseMs ? wallMs(atMs) : null);
 
-const errorSchema = z.object({ type: z.literal('error'), error: z.object({ type: z.string(), message: z.string() }) });
+const errorSchema = z.object({
+  type: z.literal('error'),
+  error: z.object({
+    type: z.string(),
+    message: z.string(),
+    details: z.object({ error_code: z.string() }).optional().catch(undefined),
+  }),
+});
 
 /** The API's own error; null for any other text. A proxy in front of the API does not produce errors in this format. */
 const errorIn = (text: string) => parseAs(errorSchema, text);
@@ -77,6 +85,21 @@ export function refusalOf({ status, headers, text }: GateAnswer, now: WallMs): R
     default:
       return null;
   }
+}
+
+/**
+ * A refusal that agents misread: they take a monthly cap for a rate limit and keep trying, and a key that lacks its
+ * workspace for a bad request.
+ */
+function misreadRefusal({ status, text }: GateAnswer, now: WallMs): Quota | null {
+  const { message = '', details } = errorIn(text)?.error ?? {};
+  const said = oneLine(message, 300);
+  const cap = status === 429 ? creditRefusal(message, now) : null;
+  if (cap !== null || details?.error_code === 'enforced_spend_limit_reached')
+    return { type: 'quota', until: cap?.until ?? null, why: { code: 'usage-limit', said } };
+  if (status !== 400 || !message.startsWith('anthropic-workspace-id is required')) return null;
+  const why = { code: 'login-rejected', login: 'api-key', said: `set ANTHROPIC_WORKSPACE_ID: ${said}` } as const;
+  return { type: 'quota', until: null, why };
 }
 
 /** When the limit behind a 429 answer ends. */
@@ -101,7 +124,17 @@ export class Refusals {
   /** Whether the last answer was that the API is out of service. */
   #isDown = false;
 
+  #misread: Quota | null = null;
+  readonly #hopeless = new AbortController();
+
+  /** Aborted when the agent would only go on trying in vain. */
+  get signal(): AbortSignal {
+    return this.#hopeless.signal;
+  }
+
   readonly watch: GateWatch = (answer) => {
+    this.#misread ??= misreadRefusal(answer, wallNow());
+    if (this.#misread !== null) this.#hopeless.abort();
     this.#last = refusalOf(answer, wallNow()) ?? this.#last;
     this.#isDown = isDown(answer.status);
   };
@@ -113,8 +146,10 @@ export class Refusals {
 
   /** Corrects the reason of a run that did not finish by what the API has actually answered. */
   check<Outcome extends { readonly type: string }>(outcome: Outcome | Quota | Failed): Outcome | ExecutorOutcome {
+    if (this.#misread !== null && outcome.type !== 'finished') return this.#misread;
     if (isFailed(outcome)) return this.#isDown ? outage(outcome.reason) : outcome;
-    if (!isQuota(outcome)) return outcome;
+    // What is wrong with the program is no claim about the API.
+    if (!isQuota(outcome) || outcome.why.code === 'no-executor') return outcome;
     const { until, why } = outcome;
     if (this.#last === null)
       return { type: 'failed', reason: `${'said' in why ? why.said : why.code}; but the API has refused nothing` };

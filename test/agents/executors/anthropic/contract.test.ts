@@ -6,7 +6,8 @@ import { uses } from '../../../support/messages-api/script.ts';
 contractOf('anthropic', {
   api: messagesApi,
   model: 'haiku',
-  make: (baseUrl, apiKey) => new AnthropicExecutor({ apiKey, baseUrl, backoffMs: [100, 200, 300], ownModel: null }),
+  make: (baseUrl, apiKey) =>
+    new AnthropicExecutor({ apiKey, baseUrl, backoffMs: [100, 200, 300], ownModel: null, headers: {} }),
   tools: {
     bash: (command) => uses('bash', { command }),
     write: (_, name, content) => uses('write', { file_path: name, content }),

@@ -32,7 +32,7 @@ afterEach(() => api.close());
 
 async function executorOf(script: Script): Promise<AnthropicExecutor> {
   api = await new MessagesApi(script, [apiKey]).start();
-  return new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs, ownModel: null });
+  return new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs, ownModel: null, headers: {} });
 }
 const bash = (command: string) => turn([uses('bash', { command })]);
 const done = turn([says('all done')]);
@@ -246,13 +246,25 @@ test('an agent that runs from source code can also read its npm packages', async
 describe('an executor', () => {
   test('without a key is not usable, and names the fix', async () => {
     api = new MessagesApi(conversation([]));
-    const executor = new AnthropicExecutor({ apiKey: null, baseUrl: 'http://127.0.0.1:9', backoffMs, ownModel: null });
+    const executor = new AnthropicExecutor({
+      apiKey: null,
+      baseUrl: 'http://127.0.0.1:9',
+      backoffMs,
+      ownModel: null,
+      headers: {},
+    });
     expect(await executor.usable()).toEqual({ usable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] });
   });
 
   test('that cannot reach the API says so after four tries', async () => {
     api = new MessagesApi(conversation([]));
-    const executor = new AnthropicExecutor({ apiKey, baseUrl: 'http://127.0.0.1:9', backoffMs, ownModel: null });
+    const executor = new AnthropicExecutor({
+      apiKey,
+      baseUrl: 'http://127.0.0.1:9',
+      backoffMs,
+      ownModel: null,
+      headers: {},
+    });
     const outcome = await bench.run(executor);
     const said = expect.stringMatching(/127\.0\.0\.1:9 cannot be reached.*tried 4 times/);
     expect(outcome).toEqual({ type: 'quota', until: null, why: { code: 'api-down', said } });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Ended, outcomeOf, type RunOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
+import { type Ended, outcomeOf } from '../../../../src/agents/executors/claude-code/outcome.ts';
+import type { RunOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { LimitedExit } from '../../../../src/sandbox/limits/limited.ts';
 import { hear, recorded } from './support.ts';

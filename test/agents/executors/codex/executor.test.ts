@@ -40,20 +40,49 @@ test.each([
 });
 
 test('the CLI gets a pass instead of the key, the prompt, and settings of its own', async () => {
-  mkdirSync(join(bench.cwd, '.git'));
-  writeFileSync(join(bench.cwd, 'CLAUDE.md'), 'Use tabs.');
   const specialist = { prompt: 'You are a tester.', model: 'sonnet' };
   const outcome = await bench.run(executor({}, key), { specialist, confine: async (command) => command });
   expect(outcome).toEqual({ type: 'finished', summary: 'all done' });
   expect(kept('prompt')).toBe('Please add b.txt.');
   expect(kept('env')).toMatch(/^ISSUE_MESH_PASS=[0-9a-f]{64}$/m);
   const config = kept('config.toml');
-  for (const text of ['You are a tester.', 'Use tabs.', '"trust_level" = "untrusted"', '"apps" = false'])
+  for (const text of ['You are a tester.', '"trust_level" = "trusted"', '"apps" = false'])
     expect(config).toContain(text);
   expect(config).toMatch(/^sandbox_mode = "danger-full-access"$/m);
   expect(config).not.toMatch(/^model = /m);
   expect(kept('env') + kept('args') + config).not.toContain('sk-the-key');
   expect(bench.events).toContainEqual(expect.objectContaining({ line: expect.stringMatching(/^\[mesh\] .*sonnet/) }));
+});
+
+test('beside a stored login, the repository’s settings are not trusted, but its guidance applies', async () => {
+  logIn(folder.path);
+  mkdirSync(join(bench.cwd, '.git'));
+  writeFileSync(join(bench.cwd, 'CLAUDE.md'), 'Use tabs.');
+  await bench.run(executor(), { confine: async (command) => command });
+  for (const text of ['Use tabs.', '"trust_level" = "untrusted"']) expect(kept('config.toml')).toContain(text);
+});
+
+const provider = (more = '') =>
+  `model_provider = "own"\n[model_providers.own]\nbase_url = "https://llm.example/v1"\n${more}`;
+
+test.each([
+  [
+    provider('env_key = "OPENAI_API_KEY"'),
+    { OPENAI_API_KEY: 'k' },
+    { about: /with the provider own at llm\.example$/ },
+  ],
+  [provider('env_key = "OWN_KEY"'), key, { problem: /^no key for the provider own$/ }],
+  [provider('query_params = { v = "1" }'), key, { problem: /uses query_params/ }],
+  ['profile = "p"\n[profiles.p]\nmodel_provider = "amazon-bedrock"', key, { problem: /amazon-bedrock .* no base_url/ }],
+  ['model = ', key, { problem: /config\.toml is not valid$/ }],
+  ['', {}, { about: /with the key that `codex` has stored$/ }],
+  ['', { OPENAI_BASE_URL: 'https://llm.example' }, { problem: /may not be meant for OPENAI_BASE_URL/ }],
+])('beside a stored key, the config.toml %j with %j means %o', async (config, env, expected) => {
+  logIn(folder.path);
+  writeFileSync(join(folder.path, '.codex', 'auth.json'), '{"auth_mode":"apikey","OPENAI_API_KEY":"sk-stored"}');
+  writeFileSync(join(folder.path, '.codex', 'config.toml'), config);
+  const texts = Object.entries(expected).map(([field, text]) => [field, expect.stringMatching(text)]);
+  expect(await executor({}, env).usable()).toMatchObject(Object.fromEntries(texts));
 });
 
 test('a stored login is linked, never copied, and reported by its tokens alone', async () => {

@@ -1,48 +1,50 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type ApiAnswer, answerListener } from '../../../../src/agents/executors/codex/gate/api-answer.ts';
-import { type OpenAiGate, openOpenAiGate } from '../../../../src/agents/executors/codex/gate/openai-gate.ts';
-import { Spending } from '../../../../src/agents/executors/codex/gate/spending.ts';
 import { outcomeOf } from '../../../../src/agents/executors/codex/outcome.ts';
+import { ResponsesApi as Dialect } from '../../../../src/agents/executors/codex/responses-api.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import { PriceList } from '../../../../src/agents/executors/gate/prices.ts';
+import type { KeyGate } from '../../../../src/agents/executors/gate/gate-server.ts';
+import { openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
+import { noUsage } from '../../../../src/agents/executors/gate/usage.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
-import { conversation, first, says, turn } from '../../../support/messages-api/script.ts';
+import { conversation, cutStream, first, says, turn } from '../../../support/messages-api/script.ts';
 import { openAiRefusals } from '../../../support/responses-api/refusals.ts';
 import { ResponsesApi } from '../../../support/responses-api/server.ts';
 
-const body = JSON.stringify({
-  model: 'gpt-6.2-sol',
-  stream: true,
-  input: [{ type: 'message', role: 'user', content: 'hello' }],
-  tools: [{ type: 'function', name: 'exec_command' }],
-});
+const bodyFor = (model: string) =>
+  JSON.stringify({
+    model,
+    stream: true,
+    input: [{ type: 'message', role: 'user', content: 'hello' }],
+    tools: [{ type: 'function', name: 'exec_command' }],
+  });
 let api: ResponsesApi;
-let gate: OpenAiGate;
+let gate: KeyGate;
+let dialect: Dialect;
 let events: ExecutorEvent[];
+
+async function open({ key = 'the key', baseUrl = `${api.url}/v1/`, limitUsd = 5, turns = 99 } = {}): Promise<void> {
+  dialect = new Dialect();
+  const meter = new Meter(limitUsd, (event) => events.push(event), false, turns);
+  gate = await openKeyGate({ login: { type: 'auth-token', key }, baseUrl, meter, dialect, watch: dialect.watch });
+}
 
 beforeEach(async () => {
   events = [];
   const done = turn([says('all done')], { usage: { input: 1_000, output: 100, cacheRead: 500 } });
   api = await new ResponsesApi(conversation([done]), ['the key']).start();
-  const limits = { wallMs: 1, idleMs: 1, turns: 9, costUsd: null };
-  const spending = new Spending(
-    limits,
-    new PriceList(),
-    (event) => events.push(event),
-    () => {},
-  );
-  gate = await openOpenAiGate({ key: 'the key', baseUrl: `${api.url}/v1/`, spending });
+  await open();
 });
 afterEach(async () => {
   await gate.close();
   await api.close();
 });
 
-const call = (path = '/responses', headers: Record<string, string> = {}) =>
+const call = (path = '/responses', headers: Record<string, string> = {}, model = 'gpt-6.2-sol') =>
   fetch(`${gate.url}${path}`, {
     method: 'POST',
     headers: { authorization: `Bearer ${gate.pass}`, 'content-type': 'application/json', ...headers },
-    body,
+    body: bodyFor(model),
   });
 
 test('a call with the pass is made with the key, and counted', async () => {
@@ -65,21 +67,20 @@ test('nothing else is let through', async () => {
 test('the last refusal is known until the next good answer', async () => {
   api.script = first([openAiRefusals.rateLimited(7), openAiRefusals.usageLimit(1_800_000_000)], api.script);
   await (await call()).text();
-  expect(gate.refusal).toMatchObject({ status: 429, code: 'rate_limit_exceeded', retryAfterS: 7, resetsAtS: null });
+  expect(dialect.refusal).toMatchObject({ status: 429, code: 'rate_limit_exceeded', retryAfterS: 7, resetsAtS: null });
   await (await call()).text();
-  expect(gate.refusal).toMatchObject({ code: 'usage_limit_reached', resetsAtS: 1_800_000_000 });
+  expect(dialect.refusal).toMatchObject({ code: 'usage_limit_reached', resetsAtS: 1_800_000_000 });
 });
 
 /** How a run of Codex ends after this answer of the API. */
 function endAfter(status: number, headers: Readonly<Record<string, string>>, text: string) {
-  const answers: (ApiAnswer | null)[] = [];
-  answerListener(status, headers, { onUsage: () => {}, onAnswer: (answer) => answers.push(answer) }).hear(
-    Buffer.from(text),
-  );
+  const read = new Dialect();
+  read.watch({ status, headers, text });
+  read.listen('', { tell: () => {}, usageOf: () => noUsage, estimate: () => noUsage }).hear(Buffer.from(text));
   return outcomeOf({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
     transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasBegun: true },
-    ...{ log: null, refusal: answers.at(-1) ?? null, complaints: [], isResumed: false, now: wallMs(1) },
+    ...{ log: null, refusal: read.refusal, complaints: [], isResumed: false, now: wallMs(1) },
     limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
     login: { type: 'api-key', key: 'the key', variable: 'CODEX_API_KEY' },
   });
@@ -106,16 +107,9 @@ test.each([
 
 test('of ten calls at once on the last 5 cents, only as many are made as it takes to spend them', async () => {
   const cents = turn([says('cheap')], { usage: { input: 1_000, output: 4_000 } });
-  const limits = { wallMs: 1, idleMs: 1, turns: 99, costUsd: 0.05 };
-  const spending = new Spending(
-    limits,
-    new PriceList(),
-    () => {},
-    () => {},
-  );
   api.script = () => cents;
   await gate.close();
-  gate = await openOpenAiGate({ key: 'the key', baseUrl: `${api.url}/v1/`, spending });
+  await open({ limitUsd: 0.05 });
   const statuses = await Promise.all(
     Array.from({ length: 10 }, async () => {
       const answer = await call();
@@ -132,24 +126,39 @@ test.each([
   ['a key that was not pasted as a whole', 'http://127.0.0.1:9', 'sk-…', { status: 401, message: /no key has/ }],
 ])('%s is known too', async (_, baseUrl, key, { status, message }) => {
   await gate.close();
-  const limits = { wallMs: 1, idleMs: 1, turns: 9, costUsd: null };
-  const nothing = (): void => {};
-  gate = await openOpenAiGate({ key, baseUrl, spending: new Spending(limits, new PriceList(), nothing, nothing) });
+  await open({ key, baseUrl });
   expect((await call()).status).toBe(status);
-  expect(gate.refusal).toMatchObject({ status, message: expect.stringMatching(message) });
+  expect(dialect.refusal).toMatchObject({ status, message: expect.stringMatching(message) });
 });
 
 test('a closed gate lets nothing through', async () => {
   await gate.close();
   await expect(call()).rejects.toThrow();
-  gate = await openOpenAiGate({
-    key: 'the key',
-    baseUrl: api.url,
-    spending: new Spending(
-      { wallMs: 1, idleMs: 1, turns: 1, costUsd: 1 },
-      new PriceList(),
-      () => {},
-      () => {},
-    ),
-  });
+  await open();
+});
+
+const statusOf = async (model?: string): Promise<number> => {
+  const answer = await call('/responses', {}, model);
+  await answer.text().catch(() => {});
+  return answer.status;
+};
+
+test('a call of a model without a price is estimated, and the budget still holds', async () => {
+  api.script = () => turn([says('dear')], { usage: { input: 0, output: 200_000 } });
+  expect([await statusOf(), await statusOf('some-model'), await statusOf()]).toEqual([200, 200, 400]);
+  expect(events.at(-1)).toMatchObject({ costUsd: 2 + 25 });
+});
+
+test('a stream that breaks off is estimated', async () => {
+  api.script = () => cutStream();
+  await statusOf();
+  await gate.close();
+  expect(events.at(-1)).toMatchObject({ inputTokens: Math.ceil(bodyFor('gpt-6.2-sol').length / 3) });
+  await open();
+});
+
+test('no call is made after the last turn', async () => {
+  await gate.close();
+  await open({ turns: 1 });
+  expect([await statusOf(), await statusOf()]).toEqual([200, 400]);
 });

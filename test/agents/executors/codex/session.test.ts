@@ -13,24 +13,24 @@ const save = (day: string, time: string, digit: number): void => {
 };
 
 test('the first conversation is the agent’s own, and later ones are those of its subagents', async () => {
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(savedSession(folder.path)).toBeNull();
   save('2026-12-24', '00-00-01', 2);
   save('2026-12-23', '23-59-59', 1);
-  expect(await savedSession(folder.path)).toEqual({ id: id(1), file: expect.stringContaining(id(1)) });
+  expect(savedSession(folder.path)).toEqual({ id: id(1), file: expect.stringContaining(id(1)) });
 });
 
 test('a name that is no session is not continued', async () => {
   mkdirSync(join(folder.path, 'sessions'));
   writeFileSync(join(folder.path, 'sessions', 'rollout-2026-12-23T23-59-59---last.jsonl'), '');
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(savedSession(folder.path)).toBeNull();
 });
 
 test('a new session starts with an empty folder, and a resumed one keeps it', async () => {
   save('2026-12-23', '23-59-59', 1);
   await prepareSession(folder.path, true);
-  expect(await savedSession(folder.path)).not.toBeNull();
+  expect(savedSession(folder.path)).not.toBeNull();
   await prepareSession(folder.path, false);
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(savedSession(folder.path)).toBeNull();
 });
 
 test('a link that an agent has left in its place is removed, not followed', async () => {
@@ -40,5 +40,5 @@ test('a link that an agent has left in its place is removed, not followed', asyn
   symlinkSync(outside, join(folder.path, 'sessions'));
   await prepareSession(folder.path, true);
   expect(existsSync(join(outside, 'a file'))).toBe(true);
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(savedSession(folder.path)).toBeNull();
 });

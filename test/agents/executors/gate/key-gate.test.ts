@@ -150,8 +150,11 @@ test('the gate reports each answer of the API to its observer', async () => {
     watch: ({ status, headers, text }) => seen.push([status, headers['retry-after'], text.includes('credit balance')]),
   });
   for (let i = 0; i < 3; i++) await (await post({ 'x-api-key': gate.pass })).text();
+  // An error is reported at once, and again with its text.
   expect(seen).toEqual([
     [429, '77', false],
+    [429, '77', false],
+    [400, undefined, false],
     [400, undefined, true],
     [200, undefined, false],
   ]);

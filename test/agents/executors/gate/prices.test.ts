@@ -84,3 +84,20 @@ describe('a model without a known price', () => {
     expect(own.knows('our-model')).toBe(true);
   });
 });
+
+const ofCodex = { input: 40_000, cacheRead: 40_000, cacheWrite: 20_000, cacheWriteLong: 0, output: 10_000 };
+
+test.each([
+  // 40,000 at $2, 20,000 written at $2.50, 40,000 read at $0.10, 10,000 at $10
+  ['gpt-6.2-sol', ofCodex, 0.08 + 0.05 + 0.004 + 0.1],
+  ['openai/gpt-6.2-sol-2026-11-17', ofCodex, 0.234],
+  // Above 272,000 tokens of input, it costs twice as much, and output 1.5 times.
+  ['gpt-6.2-sol', { ...ofCodex, input: 300_000, cacheRead: 0, cacheWrite: 0 }, 1.2 + 0.15],
+  // 40,000 at $4, 20,000 written at $5, 40,000 read at $0.40, 10,000 at $20
+  ['gpt-5.6', ofCodex, 0.16 + 0.1 + 0.016 + 0.2],
+  // A new one costs as much as its kind, and one of a new kind as much as the largest.
+  ['gpt-7-sol', ofCodex, 0.234],
+  ['gpt-7-nova', ofCodex, 0.32 + 0.2 + 0.016 + 0.4],
+])('%s of OpenAI with %j costs %s', (model, used, costUsd) => {
+  expect(new PriceList().costOf(model, used)).toBeCloseTo(costUsd, 9);
+});

@@ -1,0 +1,45 @@
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import { noPersonal, readPersonal } from '../../../src/agents/specialists/personal.ts';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
+import { useFolder } from '../support.ts';
+import { writeFiles } from './files.ts';
+
+const home = useFolder();
+const token = 'f3Kq81zLm0PwXv7TbN52';
+const read = (agent: string, ...wanted: string[]) =>
+  readPersonal(wanted, { HOME: home.path, WIKI: `w${token}` }, agent);
+
+beforeEach(() => {
+  const tracker = { type: 'http', url: 'https://tracker.example/mcp', headers: { Authorization: `Bearer ${token}` } };
+  writeFiles(home.path, {
+    '.claude/CLAUDE.md': 'For Claude.',
+    '.codex/AGENTS.md': 'For Codex.',
+    '.claude/skills/a/SKILL.md': 'a',
+    '.agents/skills/a/SKILL.md': 'another a',
+    '.codex/skills/b/SKILL.md': 'b',
+    '.codex/skills/.system/c/SKILL.md': 'built into Codex',
+    '.claude.json': JSON.stringify({ mcpServers: { tracker, mail: { command: 'mail' } } }),
+    '.codex/config.toml': '[mcp_servers.wiki]\ncommand = "wiki"\nenv_vars = ["WIKI"]',
+  });
+});
+
+test('by default an agent gets nothing', async () => {
+  expect(await read('claude-code')).toEqual(noPersonal);
+});
+
+test('an agent gets the instructions for its own program, and all skills', async () => {
+  expect((await read('claude-code', 'instructions')).instructions).toBe('For Claude.');
+  expect(await read('codex', 'instructions', 'skills')).toMatchObject({
+    instructions: 'For Codex.',
+    skills: [join(home.path, '.codex/skills/b'), join(home.path, '.claude/skills/a')],
+  });
+});
+
+test('only the servers that are named are there, their secrets are kept, and a missing one is named', async () => {
+  const { servers, hosts, missing } = await read('claude-code', 'mcp:tracker', 'mcp:wiki', 'mcp:other');
+  expect(Object.keys(servers)).toEqual(['tracker', 'wiki']);
+  expect(servers.wiki).toEqual({ command: 'wiki', args: [], env: { WIKI: `w${token}` } });
+  expect([hosts, missing]).toEqual([['tracker.example'], ['mcp:other']]);
+  expect(secrets.hideKnown(`it is ${token}`)).not.toContain(token);
+});
