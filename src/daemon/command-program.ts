@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import { basename, normalize, resolve } from 'node:path';
 import { run } from '../base/run.ts';
 import { git } from '../git/git.ts';
+import { mayRunCommand } from './start-options.ts';
 
 /** A word that the shell does not change, except for a leading `~`: no assignment, quotes or patterns. */
 const plainWord = /^(?:~\/)?[\p{L}\p{M}\p{N}_./+@%:,-]+$/u;
@@ -21,7 +22,7 @@ export async function commandTrouble(
   { executors = ['auto'], command }: AgentFlags,
   cwd: string,
 ): Promise<string | null> {
-  if (!executors.includes('auto') && !executors.includes('command')) return null;
+  if (!mayRunCommand(executors)) return null;
   const [first = ''] = (command ?? '').trim().split(/[;&|<>()\n]/, 1);
   const [word = '', ...rest] = first.split(/\s+/);
   if (!plainWord.test(word)) return null;

@@ -45,8 +45,8 @@ export interface LastOptions {
 const defaultCheckpointMs = 60_000;
 const gib = 1024 ** 3;
 
-const mayRunCommand = (executors: readonly Executor[]): boolean =>
-  executors.includes('command') || executors.includes('auto');
+export const mayRunCommand = (executors: readonly string[]): boolean =>
+  executors.some((name) => ['command', 'acp', 'auto'].includes(name));
 
 /** What a peer starts with. */
 export type StartOptions = ReturnType<typeof startOptions>;
@@ -55,8 +55,10 @@ export type StartOptions = ReturnType<typeof startOptions>;
 export function startOptions(flags: StartFlags, config: Config, keptName: string | null = null) {
   const executors = [...new Set(flags.executor ?? config.executors ?? [config.executor ?? 'auto'])];
   const command = flags.command ?? config.command ?? null;
-  if (executors.includes('command') && command === null) {
-    throw usageError('--executor command needs --command CMD, the command line that runs your agent');
+  const [byCommand, another] = executors.filter((name) => name === 'command' || name === 'acp');
+  if (another !== undefined) throw usageError('command and acp cannot both use the one --command: omit one of the two');
+  if (byCommand !== undefined && command === null) {
+    throw usageError(`--executor ${byCommand} needs --command CMD, the command line that runs your agent`);
   }
   if (flags.command !== undefined && !mayRunCommand(executors)) {
     const who = flags.executor === undefined ? 'config.json asks' : 'you ask';

@@ -1,6 +1,5 @@
 import { Runner } from '../agents/attempt/runner.ts';
 import { createForgeFor } from '../agents/forge/select.ts';
-import { readPersonal } from '../agents/specialists/personal.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { removeFolder } from '../git/folders.ts';
@@ -93,7 +92,6 @@ export async function startService(
         files,
         specialists: options.catalogue,
         model: options.model,
-        personalFor: (agent) => readPersonal(options.personal, env, agent),
         planReservePercent: options.planReservePercent,
         checkpointEveryMs: options.checkpointEveryMs,
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.keptFreeBytes),

@@ -15,7 +15,7 @@ interface Lost {
 
 /** The cost of `command` agents is unknown. The cost of other executors that ran earlier today is known. */
 export const isUncounted = ({ executor, spentTodayUsd }: PeerJson): boolean =>
-  spentTodayUsd === null || (executor === 'command' && spentTodayUsd === 0);
+  spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
 
 export const lostText = ({ lostAt }: Lost, nowMs: number): string => `lost ${ago(nowMs - Date.parse(lostAt))} ago`;
 

@@ -12,5 +12,6 @@ export const cannot = {
       'Codex reads nothing while it works, and hears it in its next run',
   },
   anthropic: {},
+  acp: { all: 'it runs any program, which calls its model by itself' },
   command: { all: 'it runs any program, which calls its model by itself' },
 } satisfies Readonly<Record<string, Reasons>>;

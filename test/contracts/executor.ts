@@ -171,7 +171,7 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
     test('stops the agent at the time limit', async () => {
       const outcome = await inVirtualTime(async (pass) => {
         const run = bench.run(world.executor('goesOnForEver'), { limits: { wallMs: 60_000, turns: 10_000 } });
-        await waitFor('it works', () => bench.events.length > 0);
+        await waitFor('it works', () => bench.last('output') !== undefined);
         pass(60_000);
         return run;
       });

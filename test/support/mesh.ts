@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -15,6 +15,8 @@ export interface PeerStart {
   readonly name: string;
   readonly args?: readonly string[];
   readonly env?: Env;
+  /** Its config.json. */
+  readonly config?: object;
   /** The path of another `peer` program to run instead of the built one. */
   readonly program?: string;
 }
@@ -39,6 +41,9 @@ export class PeerProcess {
     this.home = home;
     this.env = { ...env, ...start.env, PEER_HOME: home };
     this.#args = start.args ?? [];
+    if (start.config === undefined) return;
+    mkdirSync(home, { recursive: true, mode: 0o700 });
+    writeFileSync(join(home, 'config.json'), JSON.stringify(start.config));
   }
 
   get #run(): CliRun | undefined {

@@ -14,8 +14,6 @@ import {
   type RunLimits,
 } from '../executors/executor.ts';
 import { learnLogin } from '../executors/own-login.ts';
-import { noPersonal, type Personal } from '../specialists/personal.ts';
-import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptUsage } from './attempt-usage.ts';
 import type { StepParts } from './job-parts.ts';
 
@@ -23,7 +21,6 @@ import type { StepParts } from './job-parts.ts';
 const defaultTurns = 200;
 
 export interface AgentRunsParts extends Pick<StepParts, 'sandbox' | 'markPrefix' | 'signal' | 'onEvent'> {
-  readonly personalFor?: (agent: string) => Promise<Personal>;
   readonly job: Pick<Job, 'task' | 'attempt' | 'spendableUsd' | 'leftTodayUsd'> & Partial<Pick<Job, 'earlierCostUsd'>>;
 }
 
@@ -56,21 +53,14 @@ export class AgentRuns {
     { places, sandbox = this.#parts.sandbox, maxMs = Infinity, isReview = false, ...own }: AgentRun,
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#parts;
-    const personal = (await this.#parts.personalFor?.(executor.name)) ?? noPersonal;
     let login: LoginNeeds | undefined;
     const confine: ExecutorContext['confine'] = async (command, needs) => {
       login = needs.login ?? login;
       await learnLogin(login);
-      const [readable, hosts] = [
-        [...needs.readable, ...personal.readable],
-        [...needs.hosts, ...personal.hosts],
-      ];
-      return sandbox.confine(command, { ...needs, readable, hosts }, places);
+      return sandbox.confine(command, needs, places);
     };
     const context: ExecutorContext = {
       ...{ task: job.task, attempt: job.attempt, ...own, signal, confine },
-      specialist: withInstructions(own.specialist, personal),
-      personal,
       limits: this.#limitsFor(executor, maxMs),
       seenCwd: sandbox.pathOf(own.cwd, places),
       isConfined: sandbox.name !== noSandbox.name,
@@ -138,15 +128,6 @@ export class AgentRuns {
     };
   }
 }
-
-const withInstructions = (specialist: Specialist, { instructions }: Personal): Specialist =>
-  instructions === ''
-    ? specialist
-    : {
-        ...specialist,
-        prompt:
-          `${specialist.prompt}\n\n## The own instructions of the person that you work for\n\n${instructions}`.trim(),
-      };
 
 /** The reviewer's model and plan are not those of the attempt. */
 function ofReview({ name }: Executor, event: ExecutorEvent): ExecutorEvent | null {

@@ -12,7 +12,6 @@ import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { identityFor } from '../publish/identity.ts';
 import type { Publisher } from '../publish/publisher.ts';
-import { noPersonal } from '../specialists/personal.ts';
 import { defaultVerify } from '../testing/choose.ts';
 import { Access } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
@@ -49,7 +48,6 @@ export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
     ...{ verify: defaultVerify, setup: defaultSetup, sandboxes: noSandboxes, backoffMs: defaultBackoffMs },
     freeBytes: freeBytesOf,
     model: null,
-    personalFor: async () => noPersonal,
     planReservePercent: 0,
     identityFor: (repository) => identityFor(repository, signOff),
     ...options,

@@ -30,7 +30,6 @@ import type { identityFor } from '../publish/identity.ts';
 import type { AskForReview, GiveReview } from '../review/for-others.ts';
 import { reviewForOthers } from '../review/for-others.ts';
 import type { Catalogue } from '../specialists/catalogue.ts';
-import type { Personal } from '../specialists/personal.ts';
 import type { VerifySettings } from '../testing/choose.ts';
 import { type JobParts, partsOf } from './job-parts.ts';
 import { JobRun } from './job-run.ts';
@@ -54,8 +53,6 @@ export interface AgentRunnerOptions {
   readonly specialists: Catalogue;
   /** The model for tasks that name none. Null: the specialist or the agent chooses. */
   readonly model?: string | null;
-  /** What an agent gets of the person's own set-up. */
-  readonly personalFor?: (agent: string) => Promise<Personal>;
   /** How much of a plan is kept for its owner. */
   readonly planReservePercent?: number;
   readonly checkpointEveryMs: number;

@@ -1,3 +1,6 @@
+import type { Confine } from '../../sandbox/sandbox.ts';
+import { type Personal, readPersonal } from '../specialists/personal.ts';
+import { AcpExecutor } from './acp/executor.ts';
 import { AnthropicExecutor } from './anthropic/executor.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
 import { ClaudeCodeExecutor } from './claude-code/executor.ts';
@@ -9,15 +12,17 @@ import type { Executor, Unusable } from './executor.ts';
 import type { PriceList } from './gate/prices.ts';
 import { ownModel } from './own-model.ts';
 
-export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command';
+export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command' | 'acp';
 
 export interface ExecutorConfig {
   readonly executor: ExecutorName;
-  /** The shell command line of the `command` executor. */
+  /** The shell command line of the executors `command` and `acp`. */
   readonly command: string | null;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Default: what Anthropic publishes. */
   readonly prices?: PriceList;
+  /** The setting `personal`. Default: nothing. */
+  readonly personal?: readonly string[];
   /** The command that takes the option --command, for the text of a fix. */
   readonly startedBy?: 'peer start' | 'peer run';
 }
@@ -58,12 +63,14 @@ export interface ChosenAgents {
 
 type Candidate = (config: ExecutorConfig) => Executor | Unusable;
 
+const withCommand =
+  (Runs: new (command: string) => Executor): Candidate =>
+  ({ command, startedBy = 'peer start' }) =>
+    command === null ? { problem: 'no command', fixes: [`give \`${startedBy}\` a --command CMD`] } : new Runs(command);
+
 /** In the order in which `auto` tries them. */
-const candidates: Readonly<Record<Exclude<ExecutorName, 'auto'>, Candidate>> = {
-  command: ({ command, startedBy = 'peer start' }) =>
-    command === null
-      ? { problem: 'no command', fixes: [`give \`${startedBy}\` a --command CMD`] }
-      : new CommandExecutor(command),
+const candidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, Candidate>> = {
+  command: withCommand(CommandExecutor),
   'claude-code': ({ env, prices }) => new ClaudeCodeExecutor(claudeCodeSettings(env), prices),
   anthropic: ({ env, prices }) => new AnthropicExecutor(anthropicSettings(env), prices),
   // Last, so that an update of issue-mesh never hands a person's code to another company than before.
@@ -129,7 +136,7 @@ async function chooseAgent(config: ExecutorConfig, all: readonly ExecutorName[])
 export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExecutor | NoneChosen> {
   const { executor: asked } = config;
   if (asked !== 'auto') {
-    const found = await usableOr(candidates[asked], config);
+    const found = await usableOr(asked === 'acp' ? withCommand(AcpExecutor) : candidates[asked], config);
     if (!('problem' in found)) return { ...found, why: 'as asked' };
     return { reason: `${asked}: ${reasonOf(found)}`, fixes: found.fixes, isRefusal: found.mayPass !== true };
   }
@@ -159,8 +166,35 @@ async function usableOr(candidate: Candidate, config: ExecutorConfig): Promise<O
   if ('problem' in found) return found;
   const usable = await found.usable();
   if (!usable.usable) return usable;
-  return { executor: found, ...(usable.about !== undefined && { about: usable.about }) };
+  const { personal = [], env } = config;
+  const executor = personal.length === 0 ? found : withPersonal(found, () => readPersonal(personal, env, found.name));
+  return { executor, ...(usable.about !== undefined && { about: usable.about }) };
 }
+
+/** The person's set-up is read for each run, because they may change it while the peer runs. */
+const withPersonal = (executor: Executor, read: () => Promise<Personal>): Executor => ({
+  name: executor.name,
+  session: executor.session,
+  ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
+  get isPrepaid() {
+    return executor.isPrepaid ?? false;
+  },
+  usable: () => executor.usable(),
+  run: async (context, onEvent) => {
+    const personal = await read();
+    const own =
+      personal.instructions &&
+      `## What the person that you work for tells all their agents\n\n${personal.instructions}`;
+    const specialist = { ...context.specialist, prompt: `${context.specialist.prompt}\n\n${own}`.trim() };
+    const confine: Confine = (command, { readable, hosts, ...needs }) =>
+      context.confine(command, {
+        ...needs,
+        readable: [...readable, ...personal.readable],
+        hosts: [...hosts, ...personal.hosts],
+      });
+    return executor.run({ ...context, personal, specialist, confine }, onEvent);
+  },
+});
 
 /** `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY` */
 export const executorText = ({ executor, about }: Pick<ChosenExecutor, 'executor' | 'about'>): string =>

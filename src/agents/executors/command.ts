@@ -3,7 +3,6 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeFresh } from '../../base/files/fresh-file.ts';
 import { clip, LastLines } from '../../base/lines.ts';
-import type { Cause } from '../../protocol/causes.ts';
 import { branchOf } from '../../protocol/record.ts';
 import { programsIn } from '../../sandbox/files/tools.ts';
 import { cutShort, type LimitedExit, runLimited } from '../../sandbox/limits/limited.ts';
@@ -34,36 +33,22 @@ export class CommandExecutor implements Executor {
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {
-    const { folder, sessionDir, cwd, mark, limits, confine, signal } = context;
-    const taskFile = join(folder, 'task.json');
+    const { folder, limits, signal } = context;
     const stdin = join(folder, 'prompt.txt');
-    const tmp = join(folder, 'tmp');
-    await mkdir(tmp, { recursive: true });
-    await writeFresh(taskFile, JSON.stringify(taskForCommands(context), null, 2));
     await writeFresh(stdin, [context.prompt, ...(context.followUp === null ? [] : [context.followUp])].join('\n'));
     const { source } = context.task.body;
     // The output ends with one answer for each review comment, so keep more of it.
     const { threads = [], reviews = [], comments = [] } = source.type === 'pull' ? source : {};
     const answers = threads.length + reviews.length + comments.length;
     const tail = new LastLines(tailLines * (1 + answers), tailLine);
-    const command = {
-      file: '/bin/sh',
-      args: ['-c', this.#command],
-      cwd,
-      env: { ...agentEnvironment(tmp), ...taskVariables(taskFile, sessionDir) },
-      mark,
-      stdin,
-    };
-    const readable = await programsIn(this.#command, homedir());
-    const confined = await confine(command, { readable, writable: [], hosts: [] });
+    const { command, confined, readable } = await shellCommand(this.#command, context, stdin);
     const exit = await runLimited(confined, limits, signal, (line, stream) => {
       onEvent({ type: 'output', line, stream });
       const text = tail.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
-    const missing = exit.type === 'exited' && isMissing(exit.code) && exit.ranMs < atOnceMs;
-    if (missing)
-      return { type: 'quota', until: null, why: notThere(exit.code, tail.all, confined.file !== command.file) };
+    const missing = missingProgram(exit, tail.all, confined.file !== command.file);
+    if (missing !== null) return missing;
     const outcome = outcomeOf(exit, limits, tail.all);
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
     const missed = await hiddenAtHome(tail.all, confined.args);
@@ -73,6 +58,18 @@ export class CommandExecutor implements Executor {
   }
 }
 
+/** Prepares a person's command line to run in the clone, with the variables that describe the task. */
+export async function shellCommand(line: string, context: ExecutorContext, stdin: string) {
+  const { folder, sessionDir, cwd, mark, confine } = context;
+  const [taskFile, tmp] = [join(folder, 'task.json'), join(folder, 'tmp')];
+  await mkdir(tmp, { recursive: true });
+  await writeFresh(taskFile, JSON.stringify(taskForCommands(context), null, 2));
+  const env = { ...agentEnvironment(tmp), ...taskVariables(taskFile, sessionDir) };
+  const command = { file: '/bin/sh', args: ['-c', line], cwd, env, mark, stdin };
+  const readable = await programsIn(line, homedir());
+  return { command, readable, confined: await confine(command, { readable, writable: [], hosts: [] }) };
+}
+
 /** A shell exits with 126 if it cannot run a program, and with 127 if it cannot find it. */
 const isMissing = (code: number | null): boolean => code === 126 || code === 127;
 /**
@@ -80,11 +77,19 @@ const isMissing = (code: number | null): boolean => code === 126 || code === 127
  */
 const atOnceMs = 10_000;
 
-function notThere(code: number | null, tail: readonly string[], isConfined: boolean): Cause {
+/** Null unless a program of the command line is missing on this PC. */
+export function missingProgram(
+  exit: LimitedExit,
+  tail: readonly string[],
+  isConfined: boolean,
+): ExecutorOutcome | null {
+  if (exit.type !== 'exited' || !isMissing(exit.code) || exit.ranMs >= atOnceMs) return null;
+  const { code } = exit;
   const what = code === 126 ? 'cannot be run' : 'is not installed';
   const said = clip(tail.at(-1) ?? `exit code ${code}`, 100);
   const fix = `correct the agent's command; one of its programs ${what}: ${said}`;
-  return { code: 'no-executor', fixes: [fix, ...(isConfined ? ['add its folder to allowPaths in config.json'] : [])] };
+  const fixes = [fix, ...(isConfined ? ['add its folder to allowPaths in config.json'] : [])];
+  return { type: 'quota', until: null, why: { code: 'no-executor', fixes } };
 }
 
 /** The exit code of a command that asks a person. Its last output is the question. */

@@ -156,7 +156,13 @@ async function agents(plan: Planned): Promise<Found<ChosenAgents | NoneChosen>> 
   const { context, home, flags, config, options, prices, isAlone } = plan;
   const { env } = context;
   const startedBy = isAlone ? 'peer run' : 'peer start';
-  const chosen = await chooseAgents(options.executors, { command: options.command, env, prices, startedBy });
+  const chosen = await chooseAgents(options.executors, {
+    command: options.command,
+    personal: options.personal,
+    env,
+    prices,
+    startedBy,
+  });
   if ('reason' in chosen && chosen.isRefusal) {
     const setting = config.executors === undefined ? 'executor' : 'executors';
     const isFlag = flags.executor !== undefined;

@@ -1,10 +1,14 @@
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import { chooseExecutor } from '../../../src/agents/executors/choose.ts';
 import { noPersonal, readPersonal } from '../../../src/agents/specialists/personal.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
+import type { Confine } from '../../../src/sandbox/sandbox.ts';
+import { useBench } from '../../contracts/executor.ts';
 import { useFolder } from '../support.ts';
 import { writeFiles } from './files.ts';
 
+const bench = useBench();
 const home = useFolder();
 const token = 'f3Kq81zLm0PwXv7TbN52';
 const read = (agent: string, ...wanted: string[]) =>
@@ -42,4 +46,18 @@ test('only the servers that are named are there, their secrets are kept, and a m
   expect(servers.wiki).toEqual({ command: 'wiki', args: [], env: { WIKI: `w${token}` } });
   expect([hosts, missing]).toEqual([['tracker.example'], ['mcp:other']]);
   expect(secrets.hideKnown(`it is ${token}`)).not.toContain(token);
+});
+
+test('a chosen agent gets the instructions after its specialist’s, and may reach its servers', async () => {
+  const [personal, command] = [['instructions', 'mcp:tracker'], 'cp "$PEER_TASK_FILE" task.json'];
+  const chosen = await chooseExecutor({ executor: 'command', command, personal, env: { HOME: home.path } });
+  if ('reason' in chosen) throw new Error(chosen.reason);
+  const hosts: string[] = [];
+  const confine: Confine = async (started, needs) => {
+    hosts.push(...needs.hosts);
+    return started;
+  };
+  await bench.run(chosen.executor, { confine, specialist: { prompt: 'Be brief.' } });
+  expect(JSON.parse(bench.read('task.json') ?? '').specialist.prompt).toMatch(/^Be brief\..*For Claude\.$/s);
+  expect(hosts).toEqual(['tracker.example']);
 });

@@ -63,7 +63,7 @@ describe('config.json', () => {
     ],
     [
       '{"executor": "gpt"}',
-      ': "executor": "gpt" is not valid: expected one of auto, claude-code, anthropic, codex, command',
+      ': "executor": "gpt" is not valid: expected one of auto, claude-code, anthropic, codex, command, acp',
     ],
     [
       '{"notify": "https://example org/"}',
@@ -107,7 +107,10 @@ describe('config.json', () => {
       `: "lend", "a/b", "${path}": "/x" is not valid: expected where files are in a clone and on this PC`,
     ]),
     ['{"lend": {"a/b": {".env": ".env"}}}', ': "lend", "a/b", ".env": ".env" is not valid: expected where files are'],
-    ['{"review": "auto"}', ': "review": "auto" is not valid: expected one of claude-code, anthropic, codex, command'],
+    [
+      '{"review": "auto"}',
+      ': "review": "auto" is not valid: expected one of claude-code, anthropic, codex, command, acp',
+    ],
     ['{"maxFixes": 11}', ': "maxFixes": 11 is not valid: expected a whole number from 0 to 10'],
     ['{"mdns": "no"}', ': "mdns": "no" is not valid: expected true or false'],
     ['{"sandbox": true}', ': "sandbox": true is not valid: expected one of auto, require, off'],

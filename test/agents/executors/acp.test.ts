@@ -1,0 +1,71 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { AcpExecutor } from '../../../src/agents/executors/acp/executor.ts';
+import type { Words } from '../../../src/agents/executors/executor.ts';
+import { useBench } from '../../contracts/executor.ts';
+import { contractOf } from '../../contracts/model-executor.ts';
+import { waitFor } from '../../support/wait.ts';
+
+const program = join(import.meta.dirname, '../../support/acp-agent.ts');
+const agent = (behaviour: string, text = '') =>
+  new AcpExecutor(`'${process.execPath}' '${program}' ${behaviour} '${text}'`);
+
+contractOf('acp', async () => ({ executor: agent, close: async () => {} }));
+
+const bench = useBench();
+const limit = (code: string) => ({ type: 'quota', until: null, why: { code } });
+
+test.each([
+  ['wantsLogin', '', limit('no-executor')],
+  ['fails', 'Rate limit reached', limit('usage-limit')],
+  ['says', 'Error: Authentication failed (HTTP 401).\n\nCheck your key.', limit('no-executor')],
+  ['says', 'Something broke.', { type: 'failed', reason: 'the agent used no tool; it said: Something broke.' }],
+  ['says', 'QUESTION: Which one?', { type: 'finished' }],
+  ['worksAndSays', 'Half is done.Error: 429 Too Many Requests', limit('usage-limit')],
+  ['worksAndSays', 'QUESTION: Which one?\n\nAPI Error: the request is odd', { type: 'failed' }],
+  ['worksAndSays', 'It now throws a TypeError: for a 429 too.', { type: 'finished' }],
+])('an agent that %s %j ends as %j', async (behaviour, text, outcome) => {
+  expect(await bench.run(agent(behaviour, text))).toMatchObject(outcome);
+});
+
+test('a missing program takes this PC out of work, and does not fail the task', async () => {
+  expect(await bench.run(new AcpExecutor('no-such-agent acp'))).toMatchObject(limit('no-executor'));
+});
+
+test('the model is chosen among those of the agent’s provider, and named', async () => {
+  for (const [model, name] of [
+    ['large', 'own/large'],
+    ['opus', 'own/small'],
+  ] as const) {
+    await bench.run(agent('finishes'), { specialist: { model } });
+    expect(bench.last('model')).toEqual({ type: 'model', name });
+  }
+});
+
+test('a run costs what its session has cost since the last one, and is stopped at its budget', async () => {
+  expect(await bench.run(agent('spends'))).toMatchObject({ type: 'finished' });
+  expect(bench.last('usage')?.costUsd).toBe(1);
+  const outcome = await bench.run(agent('spends'), { followUp: 'Go on.', limits: { costUsd: 1.5 } });
+  expect(outcome).toEqual({ type: 'failed', reason: 'the budget of $1.50 is spent ($2.00)' });
+});
+
+test('a session that the agent cannot load begins anew', async () => {
+  await bench.run(agent('finishes'));
+  expect(await bench.run(agent('finishes', 'forgetful'), { followUp: 'Go on.' })).toMatchObject({ type: 'finished' });
+});
+
+test('what people say is passed on once the running tool has ended', async () => {
+  const [heard, speaker] = [[] as string[], Promise.withResolvers<Parameters<Words['listen']>[0]>()];
+  const listen: Words['listen'] = (tell) => {
+    speaker.resolve(tell);
+    return () => {};
+  };
+  const run = bench.run(agent('listens'), { words: { listen, heard: (key) => heard.push(key) } });
+  await waitFor('the tool', () => bench.read('begun.txt') !== null, bench.progress);
+  (await speaker.promise)({ key: 'one', text: 'Take the left one.' });
+  writeFileSync(join(bench.cwd, 'go.txt'), '');
+  expect(await run).toEqual({ type: 'finished', summary: 'all done' });
+  expect([heard, bench.read('whole.txt')]).toEqual([['one'], '']);
+  expect(bench.read('prompt.txt')).toContain('Take the left one.');
+});

@@ -1,0 +1,99 @@
+/** An agent that speaks the Agent Client Protocol. Its argument says what it does with a prompt. */
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { Readable, Writable } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import * as acp from '@agentclientprotocol/sdk';
+
+const [behaviour = '', text = ''] = process.argv.slice(2);
+let isLoaded = false;
+let cancelled = Promise.withResolvers<void>();
+const models = (currentValue: string): acp.SessionConfigOption[] => [
+  {
+    id: 'm',
+    name: 'Model',
+    category: 'model',
+    type: 'select',
+    currentValue,
+    options: ['own/small', 'own/large'].map((value) => ({ value, name: value })),
+  },
+];
+
+async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopReason> {
+  const tell = (update: acp.SessionUpdate) => client.notify('session/update', { sessionId: 'one', update });
+  const say = (said: string) => tell({ sessionUpdate: 'agent_message_chunk', content: { type: 'text', text: said } });
+  const cost = (amount: number) =>
+    tell({ sessionUpdate: 'usage_update', used: 1, size: 9, cost: { amount, currency: 'USD' } });
+  const shell = async (title: string): Promise<void> => {
+    const toolCall = { toolCallId: title, title };
+    await tell({ sessionUpdate: 'tool_call', ...toolCall });
+    const options = (['reject_once', 'allow_once'] as const).map((kind) => ({ kind, name: kind, optionId: kind }));
+    const { outcome } = await client.request<acp.RequestPermissionResponse>('session/request_permission', {
+      sessionId: 'one',
+      toolCall,
+      options,
+    });
+    if (outcome.outcome === 'selected' && outcome.optionId === 'allow_once')
+      await promisify(execFile)('sh', ['-c', title]);
+    await tell({ sessionUpdate: 'tool_call_update', toolCallId: title, status: 'completed' });
+  };
+  switch (behaviour) {
+    case 'fails':
+      throw new acp.RequestError(-32_603, text || 'it went wrong');
+    case 'wantsLogin':
+      throw acp.RequestError.authRequired();
+    case 'says':
+      await say(text);
+      return 'end_turn';
+    case 'worksAndSays':
+      await shell('true');
+      await say(text);
+      return 'end_turn';
+    case 'goesOnForEver':
+      for (;;) await shell('sleep 0.1');
+    case 'fallsSilent':
+      await shell('echo b > b.txt; sleep 300');
+      break;
+    case 'startsAnother':
+      await shell('setsid sh -c "touch up.txt; sleep 300" & wait');
+      break;
+    case 'isInterrupted':
+      await shell(isLoaded ? 'echo 2 > second.txt' : 'echo 1 > first.txt; touch begun.txt; sleep 300');
+      break;
+    case 'spends':
+      await shell('true');
+      await cost(isLoaded ? 3 : 1);
+      if (isLoaded) await cancelled.promise;
+      break;
+    case 'listens':
+      writeFileSync('prompt.txt', prompt);
+      if (prompt.includes('left one')) break;
+      await shell('touch begun.txt; until test -e go.txt; do sleep 0.1; done; touch whole.txt');
+      await cancelled.promise;
+      return 'cancelled';
+    default:
+      await shell('echo b > b.txt');
+  }
+  for (const piece of ['all ', 'done']) await say(piece).then(() => delay(1));
+  return 'end_turn';
+}
+
+acp
+  .agent({ name: 'stand-in' })
+  .onRequest('initialize', () => ({ protocolVersion: acp.PROTOCOL_VERSION, agentCapabilities: { loadSession: true } }))
+  .onRequest('session/new', () => ({ sessionId: 'one', configOptions: models('own/small') }))
+  .onRequest('session/load', () => {
+    if (text === 'forgetful') throw acp.RequestError.resourceNotFound();
+    isLoaded = true;
+    return {};
+  })
+  .onRequest('session/set_config_option', ({ params }) => ({ configOptions: models(String(params.value)) }))
+  .onRequest('session/prompt', async ({ params, client }) => {
+    cancelled = Promise.withResolvers();
+    return { stopReason: await work(JSON.stringify(params.prompt), client) };
+  })
+  .onNotification('session/cancel', () => cancelled.resolve())
+  .connect(
+    acp.ndJsonStream(Writable.toWeb(process.stdout), Readable.toWeb(process.stdin) as ReadableStream<Uint8Array>),
+  );
