@@ -59,6 +59,18 @@ it('`peer retry --allow-workflows` repeats the task, and allows changes to workf
   expect(service.commands).toEqual([{ type: 'retry', task: first.task.id, allowWorkflows: true }]);
 });
 
+it('`peer retry` passes on a new budget and time limit', async () => {
+  await world.run(['retry', old, '--budget-usd', '10', '--timeout', '2h']);
+  expect(service.commands).toMatchObject([{ type: 'retry', task: first.task.id, budgetUsd: 10, timeoutMs: 7_200_000 }]);
+});
+
+it('`peer task` shows how the mesh stores a task only with --verbose', async () => {
+  await world.run(['task', old]);
+  expect(world.stdout.pop()).not.toContain('stored by');
+  await world.run(['task', old, '--verbose']);
+  expect(world.stdout.pop()).toContain('stored by');
+});
+
 it('`peer retry` says if the earlier work was merged', async () => {
   const facts = { repository: 'acme/widgets' as WatchKey, number: 12, state: 'merged', at: wallMs(1) } as const;
   service.change({

@@ -41,6 +41,7 @@ const repositorySchema = z
 const pullSchema = z.object({
   ...{ number: z.int().positive(), title: z.string(), html_url: z.string(), created_at: timeSchema.optional() },
   closed_at: timeSchema.nullish(),
+  merged_by: z.object({ login: z.string().max(100) }).nullish(),
   ...{ state: z.enum(['open', 'closed']), merged_at: z.string().nullish(), mergeable: z.boolean().nullable() },
   ...{ user: userSchema, node_id: z.string(), draft: z.boolean().optional(), auto_merge: z.object({}).nullish() },
   head: z.object({ ref: z.string(), sha: commitIdSchema, repo: repositorySchema }),
@@ -133,16 +134,23 @@ function asReply({ user, body, created_at }: Comment, onLines: readonly LineComm
   return before ? [{ ...before, id: before.id + 0.5, by: nameOf(user), body: body ?? '', at, editedAt: at }] : [];
 }
 
+/** A pull request that was merged or closed. */
+export interface EndedPull {
+  readonly end: Pick<PullFacts, 'state' | 'endedAt' | 'endedBy'>;
+}
+
+export const isEndedPull = (pull: OpenPull | EndedPull): pull is EndedPull => 'end' in pull;
+
 /** What all PCs are told of a pull request. `waits`: what it needs of people. */
 export function factsOf(
   repository: RepositoryName,
   number: number,
-  pull: OpenPull | 'closed' | 'merged',
+  pull: OpenPull | EndedPull,
   waits: readonly Wait[],
   at: WallMs,
 ): PullFacts {
   const common = { repository: watchKeyOf(repository), number, at, isStopped: false };
-  if (typeof pull === 'string') return { ...common, state: pull, checks: null, review: null };
+  if (isEndedPull(pull)) return { ...common, ...pull.end, checks: null, review: null };
   const { checks, decision: review, head } = pull;
   const waitsFor = waits.length > 0 && { waitsFor: waitsText(waits) };
   return { ...common, state: 'open', checks: resultOf(checks), review, head, ...waitsFor };
@@ -187,7 +195,7 @@ export class PullClient {
   }
 
   /**
-   * Reads the pull request; returns only its state if it is no longer open. `isRequest` says which comments in its
+   * Reads the pull request; returns only its end if it is no longer open. `isRequest` says which comments in its
    * conversation ask the mesh for something. So do those that were written on its issue while the agent was at work.
    */
   async read(
@@ -195,13 +203,14 @@ export class PullClient {
     number: number,
     isRequest: (body: string) => boolean,
     issue: { readonly number: number; readonly askedAt: WallMs } | null = null,
-  ): Promise<OpenPull | 'closed' | 'merged'> {
+  ): Promise<OpenPull | EndedPull> {
     const { pulls } = this.#octokit.rest;
     const where = { owner, repo: name, pull_number: number };
     const about = { ...where, per_page: pageSize };
     const pull = parsed(pullSchema, (await pulls.get(where)).data);
     const state = stateOf(pull);
-    if (state !== 'open') return state;
+    if (state !== 'open')
+      return { end: { state, endedAt: pull.closed_at ?? undefined, endedBy: pull.merged_by?.login } };
     const { head, base } = pull;
     const fork = forkOf(pull);
     const reviews = parsed(z.array(verdictSchema.loose()), await this.#octokit.paginate(pulls.listReviews, about));

@@ -5,7 +5,7 @@ import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { PullFacts } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { factsOf, type PullClient } from './client.ts';
+import { factsOf, isEndedPull, type PullClient } from './client.ts';
 import { type LineComment, type OpenPull, placeOf } from './open-pull.ts';
 import { digestOf, type Row } from './overview.ts';
 import { carryOut } from './plan/loop.ts';
@@ -132,11 +132,14 @@ export class Follower {
     const isClosed = last?.state === 'closed' && now() - followed.readAt < lookAgainMs;
     const state = last?.state === 'merged' ? 'merged' : (row?.state ?? (isClosed ? 'closed' : 'open'));
     if (state === 'open') followed.readAt = now();
-    const found = state === 'open' ? await client.read(repository, own.number, isRequest, own.issue) : state;
-    if (typeof found === 'string') {
+    // Only the pull request itself says when it ended, so that is read once.
+    const isKnown = state !== 'open' && last?.state === state;
+    const found = isKnown ? { end: { state } } : await client.read(repository, own.number, isRequest, own.issue);
+    if (isEndedPull(found)) {
       followed.isNext = false;
-      if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${found}`);
-      return last?.state === found ? last : factsOf(repository, own.number, found, [], now());
+      if (tasks.some(({ hasEnded }) => !hasEnded))
+        await mesh.cancelFollowUps(prefix, `the pull request was ${found.end.state}`);
+      return last?.state === found.end.state ? last : factsOf(repository, own.number, found, [], now());
     }
     const snapshot = await this.#snapshot(repository, own, await this.#withoutOrders(found, own), tasks, row);
     followed.isNext = isNextToMerge(found);

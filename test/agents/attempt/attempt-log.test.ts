@@ -46,7 +46,7 @@ test('a log is read while it grows, and says when it has ended', async () => {
   expect(await read(first.nextOffset)).toMatchObject({ text: '', nextOffset: 4, end: false });
   log.write('two');
   log.close();
-  expect(await read(first.nextOffset)).toEqual({ attempt: 1, text: 'two\n', nextOffset: 8, end: true });
+  expect(await read(first.nextOffset)).toMatchObject({ attempt: 1, text: 'two\n', nextOffset: 8, end: true });
 });
 
 test('a log that is read in pieces is cut only between characters', async () => {

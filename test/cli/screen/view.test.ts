@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { shorten, widthOf, wrap } from '../../../src/base/width.ts';
+import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
+import type { Input } from '../../../src/cli/screen/model.ts';
 import { initialState, step } from '../../../src/cli/screen/model.ts';
 import type { State } from '../../../src/cli/screen/state.ts';
+import { wantedDiff } from '../../../src/cli/screen/state.ts';
 import { encode, inAscii, plainText, span } from '../../../src/cli/screen/terminal/text.ts';
 import { screenLines } from '../../../src/cli/screen/view.ts';
 import { withStatus } from '../../../src/facts/status.ts';
@@ -288,4 +291,20 @@ it('a label that fills its column does not touch its text', () => {
   expect(shown(step(state, { type: 'key', key: 'enter' }))).toMatch(
     new RegExp(`^ ${day} \\d\\d:\\d\\d cancelled: by a person`, 'm'),
   );
+});
+
+it('`d` shows what the agent has changed, without obeying its files', async () => {
+  let state = step(stateOf({ ...crowded(), tasks: [taskJson(makeView('a'))] }, 80, 12), { type: 'key', key: 'd' });
+  const loaded = Promise.withResolvers<Input>();
+  const load = async () => ({ note: 'saved at 14:05', text: '@@ -1 +1 @@\n-helo\n+hello\u001b[2J' });
+  new DiffFeed(load, loaded.resolve).want(wantedDiff(state));
+  state = step(state, await loaded.promise);
+  expect(screenLines(state).map(plainText).slice(0, 5)).toEqual([
+    ' a',
+    ' saved at 14:05',
+    ' @@ -1 +1 @@',
+    ' -helo',
+    ' +hello',
+  ]);
+  expect(wantedDiff(step(state, { type: 'key', key: 'escape' }))).toBeNull();
 });

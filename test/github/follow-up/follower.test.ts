@@ -317,7 +317,7 @@ describe('an open pull request of the mesh', () => {
   test('is reported to the mesh as merged', async () => {
     github.mergePull(pull);
     await look();
-    expect(told).toMatchObject([{ state: 'merged' }]);
+    expect(told).toMatchObject([{ state: 'merged', endedAt: expect.any(Number) }]);
     expect(tasks).toEqual([]);
   });
 
