@@ -11,6 +11,7 @@ import { peersIdle, screenIdle } from './bench/idle.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
 import { realTask } from './bench/real-task.ts';
 import { connectTime, startTime } from './bench/start.ts';
+import { testedTask } from './bench/tested-task.ts';
 import { seedRate } from './simulate/seeds.ts';
 
 const { values } = parseArgs({
@@ -35,6 +36,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['one task at a time', () => latencies(quick ? 40 : 200)],
   ['all tasks at once', () => throughput(quick ? 200 : 1_000)],
   ['a real task', () => realTask(quick ? 3 : 10, quick ? null : { rounds: 3, commits: 10 })],
+  ['a tested task', () => testedTask(quick ? 2 : 5)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
   ['one of two killed', () => failover('SIGKILL', quick ? 1 : 5, 2)],

@@ -85,7 +85,10 @@ const layers: readonly (readonly [folder: string, mayImport: readonly string[]])
   ['src/sandbox', ['src/sandbox', 'src/protocol', 'src/base']],
   ['src/git', ['src/git', 'src/sandbox', 'src/protocol', 'src/base']],
   ['src/project', ['src/project', 'src/git', 'src/sandbox', 'src/protocol', 'src/base']],
-  ['src/agents', ['src/agents', 'src/project', 'src/git', 'src/sandbox', 'src/github', 'src/protocol', 'src/base']],
+  [
+    'src/agents',
+    ['src/agents', 'src/project', 'src/git', 'src/sandbox', 'src/github', 'src/facts', 'src/protocol', 'src/base'],
+  ],
   [
     'src/daemon',
     [

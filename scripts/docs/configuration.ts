@@ -36,7 +36,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   'HTTPS_PROXY, HTTP_PROXY, NO_PROXY': 'The proxy for internet access. Agents use it too.',
   'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE': 'Certificates of your company. Agents get these and similar variables too.',
   'VIRTUAL_ENV, CONDA_PREFIX':
-    'The Python environment that you started the peer in. The [setup](agents.md#the-setup) then leaves out `pip install`.',
+    'The Python environment that you started the peer in. The [setup](testing.md) then leaves out `pip install`.',
   NO_COLOR: 'Set it to anything to switch colors off.',
 };
 
@@ -66,7 +66,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
-  downloads: 'What package managers have downloaded for each repository, at most 10 GiB. It may be deleted.',
+  downloads: 'The [result of the last setup](testing.md#the-next-task-is-warm) of each repository. It may be deleted.',
   work: 'Clones of agents. `kept-*` folders hold unpublished work.',
   logs: 'What agents printed, for 30 days and at most 1 GiB.',
   service: 'What `peer service install` made: the start script, and `environment` with the keys of the peer.',

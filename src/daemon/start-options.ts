@@ -1,10 +1,10 @@
-import { defaultVerify } from '../agents/testing/choose.ts';
 import { durationMs } from '../base/duration.ts';
 import { usageError } from '../base/exit.ts';
 import { type HttpAddress, httpAddress, toMultiaddr } from '../peer/home/address.ts';
 import type { Executor, LogFormat, SandboxModes } from '../peer/home/choices.ts';
 import type { Config } from '../peer/home/config.ts';
 import { defaultName } from '../peer/home/name.ts';
+import { defaultVerify } from '../project/settings.ts';
 import { usualTasks } from '../sandbox/limits/limits.ts';
 
 /** The flags of `peer start`. */

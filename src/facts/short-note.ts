@@ -47,7 +47,7 @@ function reviewText(task: TaskJson): string {
   if (pull == null) return `branch ${task.result?.branch}`;
   const look = task.result?.secondLook;
   const looked = look && (look.remarks === null ? 'not reviewed' : `reviewed by ${look.by}`);
-  const tests = task.result?.verified === false && 'its tests fail';
+  const tests = task.result?.verified === false && `its tests fail${task.result.testProblem ? ' without it too' : ''}`;
   return [pullName(task), tests, laterText(task), pullNews(pull), looked].filter(Boolean).join(' · ');
 }
 

@@ -127,6 +127,11 @@ export const taskJsonSchema = z.object({
         .nullable(),
       /** Whether the repository's test command passed, or null if none was run. */
       verified: z.boolean().nullable(),
+      /**
+       * Why the tests did not pass, if the change is not to blame. `code`: `fails-on-base`, `not-comparable`, `blocked-host`,
+       * `local-service`, `hidden-path`, `missing-program` or `missing-version`.
+       */
+      testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
       /** The agent that reviewed it before it was published, and how many remarks it had; null if it failed. */
       secondLook: z.object({ by: z.string(), remarks: z.int().nullable() }).exactOptional(),
     })

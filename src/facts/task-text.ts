@@ -2,6 +2,7 @@ import { ago, counted, localTime, nameText, printable, quoted } from '../base/co
 import { majorityOf } from '../election/majority.ts';
 import { usdText } from '../protocol/values/money.ts';
 import type { TaskJson } from './task-json.ts';
+import { testProblemText } from './test-problem-text.ts';
 
 /** The words for what there is to say of a task. */
 
@@ -115,10 +116,12 @@ export const peersText = (peers: TaskJson['electors']): string =>
 /** The pull request, or else the branch and the command that shows it. */
 export function resultText({ id, repository, result }: TaskJson): string {
   if (result === null) return '-';
-  const { pullRequest, branch, branchState, verified, secondLook } = result;
+  const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const failing = `not ready: its tests fail (\`peer logs ${id.slice(0, 8)}\`)`;
-  const tested = verified === true ? '' : `, ${verified === null ? 'not tested' : failing}`;
+  const untested = verified === null ? 'not tested' : failing;
+  const tested =
+    verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : untested}`;
   const note = secondLook === undefined ? tested : `${tested}, ${secondLookText(secondLook)}`;
   if (pullRequest === null) return `branch ${branch}${note}; see it with \`${showCommand(repository, branch)}\``;
   const news = pullNews(pullRequest);

@@ -103,3 +103,20 @@ export const declineGroupSchema = z.object({
 export type DeclineGroup = z.infer<typeof declineGroupSchema>;
 /** Sorted: peers that lack the fewest required specialties come first. */
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
+
+/** Something on the worker's PC that keeps tests from passing, and that only a person can remove. */
+export type Obstacle = {
+  readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version';
+  /** The entry for `allowHosts` or `allowPaths`, the command that lacks a program, or a version such as `node 24`. */
+  readonly subject: string;
+};
+
+/** Older versions pass on unknown fields of up to 256 bytes. */
+export const maxSubjectBytes = 200;
+
+/**
+ * Why tests did not pass, if the change is not to blame: an `Obstacle`, `fails-on-base` or `not-comparable`. Later versions
+ * may add codes.
+ */
+export const testProblemSchema = extensible({ code: z.string().max(30), subject: z.string().max(maxSubjectBytes) });
+export type TestProblem = z.infer<typeof testProblemSchema>;

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { causeSchema } from './causes.ts';
+import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
@@ -32,6 +32,7 @@ export const resultSchema = extensible({
   }).nullable(),
   /** Whether the repository's own test command passed. Absent or null if none was run. */
   verified: z.boolean().nullable().optional(),
+  testProblem: testProblemSchema.optional(),
   /** Another agent's review before it was published. `remarks` null: it failed. Absent if nobody asked for one. */
   secondLook: extensible({
     by: z.string().min(1).max(50),

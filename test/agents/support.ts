@@ -129,7 +129,11 @@ export class Reports {
   wait<T extends AgentReport['type']>(type: T, nth = 1): Promise<ReportOf<T>> {
     return waitFor(
       `report ${nth} \`${type}\``,
-      () => this.of(type)[nth - 1],
+      () => {
+        const [found, [failure]] = [this.of(type)[nth - 1], this.of('failed')];
+        if (found === undefined && failure !== undefined && nth === 1) throw new Error(`failed: ${failure.reason}`);
+        return found;
+      },
       () => this.all,
     );
   }

@@ -82,10 +82,6 @@ export class AgentRuns {
     }
   }
 
-  confine(places: Places): ExecutorContext['confine'] {
-    return (command, needs) => this.#parts.sandbox.confine(command, needs, places);
-  }
-
   /** For the processes of one command. */
   mark(): string {
     return `${this.#parts.markPrefix}${randomUUID()}`;

@@ -5,14 +5,14 @@ import { Mirrors } from '../../git/mirror.ts';
 import { freeBytesOf } from '../../git/space.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
-import { defaultSetup } from '../../project/setup/choose.ts';
-import { Downloads } from '../../project/setup/downloads.ts';
+import { defaultSetup, defaultVerify } from '../../project/settings.ts';
+import { WarmCache } from '../../project/setup/warm-cache.ts';
+import { BaseResults } from '../../project/testing/base-results.ts';
 import { noSandboxes, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { identityFor } from '../publish/identity.ts';
 import type { Publisher } from '../publish/publisher.ts';
-import { defaultVerify } from '../testing/choose.ts';
 import { Access } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
 import type { AgentRunnerOptions } from './runner.ts';
@@ -31,6 +31,8 @@ export interface Means {
 export interface StepParts extends Pick<JobParts, 'freeBytes'> {
   readonly workspace: Workspace;
   readonly sandbox: Sandbox;
+  /** Opens another one, which shares nothing with the agent's. */
+  readonly openSandbox: () => Sandbox;
   /** All processes of this attempt have a mark that starts with this. */
   readonly markPrefix: string;
   readonly signal: AbortSignal;
@@ -57,10 +59,11 @@ export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
   return {
     ...all,
     mirrors,
-    workspaces: new Workspaces(home, mirrors, fateOf),
+    workspaces: new Workspaces(home, mirrors, fateOf, all.sandboxes.name !== null),
     access: new Access(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
-    downloads: new Downloads(home, freeBytes),
+    warm: new WarmCache(home, freeBytes),
+    baseResults: new BaseResults(),
     /** All processes of this home have a mark that starts with this. */
     markPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
   };

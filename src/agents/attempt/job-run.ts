@@ -4,7 +4,7 @@ import { allEnded } from '../../base/all-ended.ts';
 import { printable } from '../../base/lines.ts';
 import { describeComplaint } from '../../git/commit/complaint.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { isVerified, verdictOf } from '../../project/verify/verdict.ts';
+import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
 import { type AgentReport, hasUnheard, type Job, type PublishStep, type StopReason } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventOf } from '../../protocol/record.ts';
@@ -15,7 +15,6 @@ import { dismissSupervisor, prepareSupervisor } from '../../sandbox/processes/su
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import {
-  cannotTest,
   causeOnGitHub,
   describeEnding,
   type Ending,
@@ -35,8 +34,8 @@ import type { WorkDescription } from '../publish/pull-request.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import { requireTests } from '../testing/choose.ts';
-import { type SetUp, setUp } from '../testing/setup.ts';
+import { AttemptTests } from '../testing/attempt-tests.ts';
+import { withTestProblem } from '../testing/test-problem.ts';
 import { spentReason } from './agent-runs.ts';
 import { withAttachments, withDescription } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
@@ -64,7 +63,7 @@ export class JobRun {
   #log: AttemptLog | null = null;
   readonly #usage: UsageReporter;
   #stopped: StopReason | null = null;
-  #setUp: SetUp | null = null;
+  #tests: AttemptTests | null = null;
   #work: WorkLoop | null = null;
   /** The finished work is saved, so no attempt has to run an agent for it again. */
   #isSaved = false;
@@ -168,7 +167,7 @@ export class JobRun {
       this.#work === null || ending?.type === 'done' || this.#stopped === 'cancelled' || isSettled || isTooMuch;
     try {
       await this.#work?.fetched;
-      await this.#setUp?.close();
+      await this.#tests?.close();
       this.#keptIn = await workspace.close(isUnwanted);
       if (this.#keptIn !== null) this.#note(`its work is nowhere else, so it is kept for a while: ${this.#keptIn}`);
     } catch (error) {
@@ -197,7 +196,10 @@ export class JobRun {
     const { executor, publisher, forge, sandbox, template } = means;
     const spent = spentReason(this.#job, executor);
     if (spent !== null) return failed(spent, null, true);
-    if (this.#job.mustTest) await requireTests(this.#job.task, this.#parts.verify, workspace);
+    const parts = this.#stepParts(workspace, sandbox);
+    const tests = await AttemptTests.open({ ...parts, task: this.#job.task });
+    if (this.#job.mustTest) await tests.requirePrograms();
+    this.#tests = tests;
     const checkpointer = this.#checkpointerFor(workspace, executor);
     const specialist = await this.#specialistFor(workspace);
     const task = await withAttachments(
@@ -205,17 +207,12 @@ export class JobRun {
       forge,
       join(workspace.folder, 'attachments'),
     );
-    const parts: JobParts & StepParts = {
-      ...{ ...this.#parts, workspace, sandbox, markPrefix: this.#mark, signal: this.#signal },
-      onEvent: (event) => this.#onEvent(event),
-      say: (text) => this.#say(text),
-    };
-    this.#setUp = await setUp({ ...parts, task: this.#job.task });
+    await tests.setUp();
     this.#say(`the agent has started (${executor.name})`);
     const work = new WorkLoop({
       ...{ ...parts, job: { ...this.#job, task }, executor, specialist, checkpointer, notes: this.notes },
-      openSandbox: () => this.#openSandbox(),
-      setupNotes: this.#setUp.notes,
+      tests,
+      sandbox: tests.checkout.sandbox,
       defaultTemplate: () => template,
     });
     this.#work = work;
@@ -247,8 +244,20 @@ export class JobRun {
     ]);
     this.#isSaved = checkpointer.hasFinished;
     const ending = await this.#publish(workspace, publisher, { ...outcome, commit, isCurrent, review: work.review });
-    const lacks = outcome.verdict.type === 'not-run' ? outcome.verdict.lacks : undefined;
-    return ending.type === 'done' && lacks !== undefined ? { ...ending, cannotTest: cannotTest(lacks) } : ending;
+    return withTestProblem(ending, outcome.verdict);
+  }
+
+  #stepParts(workspace: Workspace, sandbox: Sandbox): JobParts & StepParts {
+    return {
+      ...this.#parts,
+      workspace,
+      sandbox,
+      openSandbox: () => this.#openSandbox(),
+      markPrefix: this.#mark,
+      signal: this.#signal,
+      onEvent: (event) => this.#onEvent(event),
+      say: (text) => this.#say(text),
+    };
   }
 
   #openSandbox(): Sandbox {
@@ -278,11 +287,9 @@ export class JobRun {
    * Adds the results of the tests and of the review to the commit. Both could write to the repository that contains the
    * commit, so that is created again too.
    */
-  async #withChecks(workspace: Workspace, { commit, verdict }: Finished): Promise<CommitId> {
-    const verified = isVerified(verdict);
-    return verified === null && workspace.reviewTrailer === null
-      ? commit
-      : workspace.retake(commit, verified, this.#signal);
+  async #withChecks(workspace: Workspace, work: Finished): Promise<CommitId> {
+    if (!isSaved(work) && workspace.reviewTrailer === null) return work.commit;
+    return workspace.retake(work.commit, isVerified(work.verdict), this.#signal);
   }
 
   /**

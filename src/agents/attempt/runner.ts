@@ -1,7 +1,7 @@
 import { secrets } from '../../base/secrets/secrets.ts';
 import { markGit } from '../../git/git.ts';
 import type { FreeBytes } from '../../git/space.ts';
-import type { SetupSettings } from '../../project/setup/choose.ts';
+import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type {
   AgentReport,
   AgentRunner,
@@ -30,7 +30,6 @@ import type { identityFor } from '../publish/identity.ts';
 import type { AskForReview, GiveReview } from '../review/for-others.ts';
 import { reviewForOthers } from '../review/for-others.ts';
 import type { Catalogue } from '../specialists/catalogue.ts';
-import type { VerifySettings } from '../testing/choose.ts';
 import { type JobParts, partsOf } from './job-parts.ts';
 import { JobRun } from './job-run.ts';
 
@@ -162,6 +161,7 @@ export class Runner implements AgentRunner {
     await Promise.allSettled(this.#reviews.keys());
     await Promise.all([...this.#jobs.values()].map(({ ended }) => ended));
     await this.#swept.catch(() => {});
+    await this.#parts.warm.close();
   }
 
   async #run(run: JobRun) {
@@ -181,7 +181,7 @@ export class Runner implements AgentRunner {
     await this.#parts.workspaces.sweep();
     await this.#prune();
     // No job has to wait for this.
-    void this.#parts.downloads.prune();
+    void this.#parts.warm.prune();
     void this.#parts.mirrors.prune().catch(() => {});
   }
 

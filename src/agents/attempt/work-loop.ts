@@ -2,22 +2,21 @@ import { type Complaint, complaintText, describeComplaint } from '../../git/comm
 import type { Snapshot } from '../../git/commit/snapshot.ts';
 import { onlyWorkflows } from '../../git/commit/workflows.ts';
 import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
-import { type Chosen, runVerify } from '../../project/verify/run.ts';
-import type { Verdict } from '../../project/verify/verdict.ts';
+import { testMs } from '../../project/shell/shell.ts';
+import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { PcTrouble } from '../../sandbox/pc-trouble.ts';
-import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
 import { remarksFor } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/second-look.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import { chooseVerify } from '../testing/choose.ts';
-import { describeVerdict, fixText, needsUnpublished } from '../testing/verdict-text.ts';
+import type { AttemptTests, Change } from '../testing/attempt-tests.ts';
+import { describeVerdict, fixText } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
 import type { Notes } from './notes.ts';
@@ -25,16 +24,11 @@ import { type About, goOnText, handoverText, moreText, promptFor, rulesFor, task
 import { type PullTemplate, pullTemplateIn } from './pull-template.ts';
 import { questionIn } from './questions.ts';
 
-/** The time limit of a test run. */
-const verifyMs = 15 * 60_000;
-
 export interface WorkParts extends StepParts, Pick<JobParts, 'reviewer' | 'askForReview' | 'verify'> {
   readonly job: Job;
   readonly executor: Executor;
   readonly specialist: Specialist;
-  readonly openSandbox: () => Sandbox;
-  /** What the agent must know about the setup of its clone. */
-  readonly setupNotes: readonly string[];
+  readonly tests: AttemptTests;
   /** The organization's template for pull requests, for repositories without one. */
   readonly defaultTemplate: () => Promise<string | null>;
   readonly checkpointer: Checkpointer;
@@ -64,7 +58,7 @@ type Judged = WorkOutcome | Extract<Snapshot, { type: 'complaint' }>;
 /** Whether the work was saved before the tests ran. What the tests have changed since then is not worth saving. */
 export function isSaved(outcome: WorkOutcome): boolean {
   if (outcome.type === 'interrupted') return outcome.isSaved;
-  return outcome.type === 'finished' && outcome.verdict.type !== 'not-run';
+  return outcome.type === 'finished' && (outcome.verdict.type !== 'not-run' || outcome.verdict.tail !== undefined);
 }
 
 /**
@@ -92,6 +86,9 @@ export class WorkLoop {
   /** Whether everything was stopped because the agent has filled the disk. */
   hasFilledDisk = false;
   review: Review | null;
+  #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
+  /** Whether the agent's last run has changed nothing. Another would cost as much, and do the same. */
+  #isStuck = false;
   #template: PullTemplate | null = null;
   readonly #space: SpaceWatch;
   readonly #signal: AbortSignal;
@@ -122,10 +119,9 @@ export class WorkLoop {
 
   async #run(): Promise<WorkOutcome> {
     try {
-      const chosen = await this.#choose();
       this.#template = await this.#templateFor(this.#parts.job.task);
-      const outcome = await this.#begin(chosen);
-      return outcome.type === 'finished' ? await this.#finish(chosen, outcome.summary) : this.#unfinished(outcome);
+      const outcome = await this.#begin();
+      return outcome.type === 'finished' ? await this.#finish(outcome.summary) : this.#unfinished(outcome);
     } catch (error) {
       if (!this.#signal.aborted) throw error;
       return { type: 'interrupted', isSaved: this.#isSaved };
@@ -133,15 +129,18 @@ export class WorkLoop {
   }
 
   /** Lets the agent fix its work, within the limits, until it can be published and its tests pass. */
-  async #finish(chosen: Chosen, summary: string | null): Promise<WorkOutcome> {
+  async #finish(summary: string | null): Promise<WorkOutcome> {
     const { workspace, verify, notes, say } = this.#parts;
     let finished: Finished | null = null;
     let isIgnored = false;
-    let [result, said] = [await this.#judge(chosen, summary), summary];
+    let [result, said] = [await this.#judge(summary), summary];
     for (let fixes = 1; ; fixes += 1) {
       if (result.type === 'finished') finished = result;
       const problem = problemIn(result);
-      const isOver = problem !== null && !notes.isWaiting && fixes > verify.maxFixes;
+      const isOver =
+        problem !== null &&
+        !notes.isWaiting &&
+        (fixes > verify.maxFixes || (result.type === 'finished' && this.#isStuck));
       isIgnored = isOver && fixes > 1;
       if (isOver) break;
       const review = problem === null && !notes.isWaiting ? await this.#reviewOnce(result) : null;
@@ -153,14 +152,14 @@ export class WorkLoop {
       if (result.type === 'finished') await workspace.leaveOutSince(result.commit, this.#signal);
       if (problem === null) fixes -= 1;
       else say(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
-      const next = await this.#runAgent(chosen, told);
+      const next = await this.#runAgent(told);
       // Until now, the remarks would be lost with this PC, so the next attempt would have to ask for them again.
       if (review !== null && (next.type === 'finished' || next.type === 'failed'))
         this.#keep({ ...review, isAnswered: next.type === 'finished' });
       if (next.type === 'failed') return this.#fallBack(result, finished, next.reason);
       if (next.type !== 'finished') return this.#unfinished(next);
       said = joined(said, next.summary);
-      result = await this.#judge(chosen, said);
+      result = await this.#judge(said);
     }
     if (result.type !== 'complaint') return result;
     const outcome = this.#fallBack(result, finished, null);
@@ -207,11 +206,11 @@ export class WorkLoop {
   }
 
   /** Commits before the tests run, because files that the tests create are not part of the work. */
-  async #judge(before: Chosen, summary: string | null): Promise<Judged> {
-    const { workspace, reviewer, checkpointer, say } = this.#parts;
+  async #judge(summary: string | null): Promise<Judged> {
+    const { workspace, reviewer, tests, say } = this.#parts;
     say('the agent has finished; committing its work');
     // Without tests and a review, the work is published next.
-    if (before.type !== 'command' && reviewer === null) this.fetched = workspace.fetch(this.#signal);
+    if (tests.line === null && reviewer === null) this.fetched = workspace.fetch(this.#signal);
     const snapshot = await workspace.snapshot(this.#signal);
     if (snapshot.type === 'unchanged') return this.#unchanged(summary);
     if (snapshot.type === 'complaint') {
@@ -220,15 +219,7 @@ export class WorkLoop {
     }
     const { commit } = snapshot;
     await this.#leaveOut(commit);
-    // If there were no tests before, the agent may have written the first ones.
-    const chosen = before.type === 'command' ? before : await this.#choose();
-    if (chosen.type === 'command') {
-      await checkpointer.make(commit);
-      this.#isSaved = true;
-      await this.#forgetFetched();
-    }
-    const verdict = await this.#verify(chosen, commit);
-    if (verdict.type === 'interrupted') return this.#unfinished(verdict);
+    const verdict = await this.#verify(await tests.changeOf(commit, this.#signal));
     say(describeVerdict(verdict));
     return { type: 'finished', summary, commit, verdict };
   }
@@ -257,51 +248,33 @@ export class WorkLoop {
     throw onlyWorkflows(job.task.id);
   }
 
-  /** If the work seems to need files that are not published, its tests must also pass without them. */
-  async #verify(chosen: Chosen, commit: CommitId): ReturnType<typeof runVerify> {
-    if (chosen.type === 'none') return { ...chosen, type: 'not-run' };
-    const { workspace, say } = this.#parts;
-    const unpublished = await workspace.unpublished(commit, this.#signal);
-    const verdict = await this.#runVerify(chosen);
-    if (verdict.type !== 'passed' || unpublished.length === 0) return verdict;
-    say(`once more without files that are not published, such as ${unpublished[0]}`);
-    const without = await workspace.without(unpublished, () => this.#runVerify(chosen));
-    return without.type === 'passed' || without.type === 'interrupted'
-      ? without
-      : needsUnpublished(chosen.name, unpublished, without);
-  }
-
-  async #runVerify(chosen: Extract<Chosen, { type: 'command' }>): ReturnType<typeof runVerify> {
-    const { job, workspace, onEvent, say } = this.#parts;
-    say(`verifying: ${chosen.name}`);
-    const verdict = await runVerify({
-      command: chosen,
-      folder: workspace.folder,
-      mark: this.#runs.mark(),
-      limits: { wallMs: Math.min(verifyMs, this.#runs.leftMs), idleMs: job.task.body.limits.idleMs },
-      confine: this.#runs.confine(workspace.places),
-      signal: this.#signal,
-      onLine: (line, stream) => {
-        onEvent({ type: 'output', line, stream });
-        if (line.trim() !== '') onEvent({ type: 'progress', text: `verifying: ${line}` });
-      },
-    });
-    await workspace.makeReadable();
+  /** Work that is as it was at the last test has the same verdict. */
+  async #verify(change: Change): Promise<Verdict> {
+    const { job, tests, checkpointer } = this.#parts;
+    const last = this.#lastTested;
+    this.#isStuck = last?.content === change.content;
+    if (change.plan?.suites.length) {
+      await checkpointer.make(change.commit);
+      this.#isSaved = true;
+      await this.#forgetFetched();
+    }
+    if (last !== null && this.#isStuck) return last.verdict;
+    const limits = () => ({ wallMs: Math.min(testMs, this.#runs.leftMs), idleMs: job.task.body.limits.idleMs });
+    const verdict = await tests.verify(change, { limits, signal: this.#signal });
+    this.#lastTested = { content: change.content, verdict };
     return verdict;
   }
 
   /** The first run of the agent, which may continue an earlier session. */
-  #begin(chosen: Chosen): Promise<ExecutorOutcome> {
+  #begin(): Promise<ExecutorOutcome> {
     const { job, workspace, executor, notes } = this.#parts;
     const { isContinued, changedSince } = workspace;
     const { session = null, heard = [] } = job.saved?.checkpoint ?? {};
     notes.open(isContinued && session !== null && session === executor.session ? heard : []);
-    const goOn = [
-      isHandover(job) ? handoverText(job.task, this.#about(chosen)) : goOnText(job.task),
-      ...this.#parts.setupNotes.map((note) => `- ${note}\n`),
-    ].join('');
-    if (isContinued || changedSince === null) return this.#runAgent(chosen, isContinued ? goOn : null);
-    return this.#runAgent(chosen, moreText(job.task, changedSince), rulesFor(job.task, this.#about(chosen)));
+    const opening = isHandover(job) ? handoverText(job.task, this.#about()) : goOnText(job.task);
+    const goOn = [opening, ...this.#parts.tests.notes.map((note) => `- ${note}\n`)].join('');
+    if (isContinued || changedSince === null) return this.#runAgent(isContinued ? goOn : null);
+    return this.#runAgent(moreText(job.task, changedSince), rulesFor(job.task, this.#about()));
   }
 
   /** Null if the task opens no pull request. */
@@ -313,20 +286,19 @@ export class WorkLoop {
     return text === null ? own : { text };
   }
 
-  #about(chosen: Chosen): About {
+  #about(): About {
     const { workspace } = this.#parts;
     return {
-      verify: chosen.type === 'command' ? chosen.name : null,
+      verify: this.#parts.tests.line,
       template: this.#template,
-      notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#parts.setupNotes)],
+      notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#parts.tests.notes)],
     };
   }
 
   /** Runs the agent until it has heard everything that people have said. */
   async #runAgent(
-    chosen: Chosen,
     followUp: string | null,
-    prompt = promptFor(this.#parts.job.task, this.#about(chosen)),
+    prompt = promptFor(this.#parts.job.task, this.#about()),
   ): Promise<ExecutorOutcome> {
     let outcome = await this.#runOnce(followUp, prompt);
     while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#parts.notes.isWaiting) {
@@ -340,14 +312,13 @@ export class WorkLoop {
 
   /** The agent first hears what people have said since its last run. */
   async #runOnce(followUp: string | null, prompt: string): Promise<ExecutorOutcome> {
-    const { workspace, executor, specialist, checkpointer, notes, say } = this.#parts;
+    const { workspace, executor, specialist, checkpointer, tests, notes, say } = this.#parts;
     await this.#forgetFetched();
     if (notes.isWaiting) say('the agent is told what people have said');
     const { known, news } = notes.take();
     this.#isSaved = false;
-    checkpointer.start();
-    try {
-      const outcome = await this.#runs.run(executor, {
+    const run = (): Promise<ExecutorOutcome> =>
+      this.#runs.run(executor, {
         specialist,
         prompt: withMore(prompt, followUp === null ? known + news : known),
         followUp: followUp === null ? null : withMore(followUp, news),
@@ -363,11 +334,16 @@ export class WorkLoop {
         folder: workspace.folder,
         sessionDir: workspace.sessionDir,
       });
+    try {
+      const outcome = await tests.checkout.shell.withServers(() => {
+        checkpointer.start();
+        // A checkpoint under way would continue the setup's servers at its end.
+        return run().finally(() => checkpointer.stop());
+      });
       this.hasBegun = true;
       const question = outcome.type === 'finished' ? questionIn(outcome.summary) : null;
       return question === null ? outcome : { type: 'asked', question };
     } finally {
-      await checkpointer.stop();
       await workspace.makeReadable();
     }
   }
@@ -377,17 +353,13 @@ export class WorkLoop {
     await this.fetched;
     this.fetched = null;
   }
-
-  #choose(): Promise<Chosen> {
-    const { job, verify, workspace } = this.#parts;
-    return chooseVerify(job.task, verify, workspace);
-  }
 }
 
 /** What to tell the agent; null if there is nothing that it could fix. */
 function problemIn(result: Judged): string | null {
   if (result.type === 'complaint') return complaintText(result.complaint);
-  return result.type === 'finished' && result.verdict.type === 'failed' ? fixText(result.verdict) : null;
+  const verdict = result.type === 'finished' ? result.verdict : null;
+  return verdict?.type === 'failed' && verdict.onBase === undefined ? fixText(verdict) : null;
 }
 
 const withMore = (text: string, more: string): string => [text, more].filter((one) => one !== '').join('\n');

@@ -1,7 +1,7 @@
 import { pauseAfter, retrying } from '../../base/retry.ts';
 import type { Checks } from '../../git/commit/commit.ts';
 import { type Changes, repliesTo, splitReplies } from '../../github/text/replies.ts';
-import { isVerified, verdictOf } from '../../project/verify/verdict.ts';
+import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import { branchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';

@@ -4,7 +4,7 @@ import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { LeftOut } from '../../git/commit/workflows.ts';
 import { fenced } from '../../github/text/fenced.ts';
 import { summaryText } from '../../github/text/summary.ts';
-import type { Verdict } from '../../project/verify/verdict.ts';
+import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { shortTask } from '../../protocol/values/ids.ts';
 import { usdText } from '../../protocol/values/money.ts';

@@ -12,12 +12,14 @@ export function addDoctor(program: Command, context: Context): void {
   program
     .command('doctor')
     .description('check the setup of this PC and say how to fix problems')
+    .option('--repo <repository>', 'clone, install and test it as a task would, without an agent')
     .option('--json', 'as JSON')
-    .addHelpText('after', '\nExample:\n  peer doctor\n\nThe exit code is 1 if a check is BAD, else 0.')
-    .action(async ({ json }: { readonly json?: boolean }) => {
-      const { examine } = await import('../doctor.ts');
-      const flags = await flagsOfNextStart(context);
-      const checks = await withProgress(context, 'checking', examine(context, clientOf(context), flags));
+    .addHelpText(
+      'after',
+      '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n\nThe exit code is 1 if a check is BAD, else 0.',
+    )
+    .action(async ({ json, repo }: { readonly json?: boolean; readonly repo?: string }) => {
+      const { checks, settings, advice } = await examined(context, repo);
       const isFine = checks.every(({ state }) => state !== 'bad');
       const rows = checks.map(({ state, name, detail }) => [marks[state], name, detail]);
       const fit = { columns: context.columns, overflow: 'wrap' } as const;
@@ -25,11 +27,24 @@ export function addDoctor(program: Command, context: Context): void {
       print<'doctor'>(
         { ...context, columns: null },
         json,
-        { ok: isFine, checks },
-        table(['', 'CHECK', 'FOUND'], rows, fit),
+        { ok: isFine, checks, ...(settings && { settings }) },
+        table(['', 'CHECK', 'FOUND'], rows, fit) + advice,
       );
       if (!isFine) context.exit(ExitCodes.failed);
     });
+}
+
+async function examined(context: Context, repo: string | undefined) {
+  const flags = await flagsOfNextStart(context);
+  if (repo === undefined) {
+    const { examine } = await import('../doctor.ts');
+    const checks = await withProgress(context, 'checking', examine(context, clientOf(context), flags));
+    return { checks, settings: null, advice: '' };
+  }
+  const { rehearseRepository } = await import('../rehearsal/rehearse.ts');
+  const { checks, settings, config } = await rehearseRepository(context, repo, flags);
+  const lines = settings.map((line) => `\n  ${line}`).join(',');
+  return { checks, settings, advice: lines && `\n\nTo fix this, add to ${config}, then restart the peer:${lines}` };
 }
 
 /** A start without options uses those of the last one. */

@@ -80,5 +80,6 @@ export function describeWatched({ watch, backlog, notes }: WatchReply): string {
     ...settings,
     ...notes.map((note) => `note: ${printable(note)}`),
     ...submitted,
+    `on each PC, \`peer doctor --repo ${printable(watch.repository)}\` tries its install and tests for free`,
   ].join('\n');
 }

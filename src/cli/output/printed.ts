@@ -114,6 +114,8 @@ export const printedSchemas = {
     checks: z
       .array(z.object({ name: z.string(), state: z.enum(['good', 'warning', 'bad']), detail: z.string() }))
       .readonly(),
+    /** With `--repo`: lines for config.json that would fix what has failed. */
+    settings: z.array(z.string()).readonly().exactOptional(),
   }),
   agents: z.object({
     agents: z

@@ -52,8 +52,8 @@ export interface Origin extends Surroundings {
   readonly note: (text: OptionText) => void;
 }
 
-const defaultWallMs = 60 * 60_000;
-const defaultIdleMs = 10 * 60_000;
+export const defaultWallMs = 60 * 60_000;
+export const defaultIdleMs = 10 * 60_000;
 const titleLength = 100;
 /** Each costs two questions to GitHub. */
 const mostPlaces = 5;

@@ -1,5 +1,5 @@
-import { readdir, rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, readdir, rename } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { byText, type TaskId } from '../../protocol/values/ids.ts';
 import { removeLeftover, sizeOnDisk } from '../folders.ts';
 import { readRecord } from './attempt-record.ts';
@@ -16,9 +16,10 @@ export interface Kept {
 const keptForMs = 14 * 24 * 60 * 60_000;
 
 /** Keeps an attempt's folder under another name. Returns its new path. */
-export async function keep(workFolder: string, name: string): Promise<string> {
-  const path = join(workFolder, `kept-${name}-${Date.now()}`);
-  await rename(join(workFolder, name), path);
+export async function keep(workFolder: string, root: string): Promise<string> {
+  const path = join(workFolder, `kept-${basename(root)}-${Date.now()}`);
+  await mkdir(workFolder, { recursive: true, mode: 0o700 });
+  await rename(root, path);
   return path;
 }
 

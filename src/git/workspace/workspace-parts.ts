@@ -6,7 +6,8 @@ import type { Custom } from '../commit/sign-off.ts';
 import type { Committed } from '../commit/snapshot.ts';
 import type { IndexFile } from '../commit/staging/index-files.ts';
 import type { Submodules } from '../commit/submodules.ts';
-import type { Base, Borrowed } from '../mirror.ts';
+import type { GitRemote } from '../git.ts';
+import type { Base, Borrowed, Mirrors } from '../mirror.ts';
 
 /** The attempt that a workspace is for. */
 export interface Attempt {
@@ -42,6 +43,8 @@ export interface WorkspaceParts extends TitledAttempt {
   /** The commit that was merged into the clone for the agent, which resolves the conflicts. */
   readonly merged: CommitId | null;
   readonly mirror: Borrowed;
+  readonly mirrors: Mirrors;
+  readonly remote: GitRemote;
   /** Fetches into the mirror. Returns whether that was possible. */
   readonly refresh: (signal: AbortSignal) => Promise<boolean>;
   readonly submodules: Submodules;

@@ -1,8 +1,8 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Places } from '../../sandbox/sandbox.ts';
-import { nameOf, notesAbout } from '../clone.ts';
+import { inClone, nameOf, notesAbout } from '../clone.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
 import { othersIn, unpublishedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
@@ -18,12 +18,15 @@ import {
   takeSnapshot,
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
+import { type IndexFile, stagedFilesIn } from '../commit/staging/index-files.ts';
 import { leaveOutWorkflows, type Publishable } from '../commit/workflows.ts';
 import { foldersIn, makeReadable, removeFolder, sizeOnDisk, whileAside } from '../folders.ts';
 import { type Base, type Borrowed, hasBranch } from '../mirror.ts';
 import { writeArtifacts, writeRecord } from './attempt-record.ts';
+import { type Baseline, baselineOf, type PlainClone, withPlainClone } from './baseline.ts';
 import { type Copy, makeCopy } from './copy.ts';
 import { packProgress } from './pack-progress.ts';
+import { removeIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitOrigin,
@@ -69,6 +72,7 @@ export class Workspace {
   /** What snapshots have left out: see `withoutLeftovers`. */
   #leftBehind: readonly string[] = [];
   #savedTree: string | null;
+  #baseline: Baseline | null = null;
   /** The last commit that was found to change no workflow. */
   #allowed: CommitId | null = null;
 
@@ -275,6 +279,31 @@ export class Workspace {
     return { ...this.#committed(commit), base: this.base.commit, custom, title, movedFrom, leftBehind };
   }
 
+  /** The tracked files as the agent finds them. Call it before anything has run in the clone. */
+  async startFiles(signal: AbortSignal): Promise<readonly IndexFile[]> {
+    const isBase = !this.isContinued && this.#parts.merged === null;
+    return isBase ? this.#parts.files : stagedFilesIn(inClone(this.clone, signal));
+  }
+
+  async baseline(signal: AbortSignal): Promise<Baseline> {
+    this.#baseline ??= await baselineOf(this.#parts, signal);
+    return this.#baseline;
+  }
+
+  /** Runs `action` with a new clone of the baseline. */
+  async withBaseline<T>(action: (clone: PlainClone) => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { mirror, mirrors, remote } = this.#parts;
+    const request = {
+      ...(await this.baseline(signal)),
+      name: this.places.name,
+      mirrorDir: mirror.dir,
+      mirrors,
+      remote,
+      signal,
+    };
+    return this.#within('base-', (root) => withPlainClone({ ...request, root }, action));
+  }
+
   /** Runs `action` with a copy of a commit that `snapshot` made. Nothing that happens there changes the work. */
   async withCopy<T>(commit: CommitId, action: (copy: Copy) => Promise<T>, signal: AbortSignal): Promise<T> {
     const [mirrorDir, from] = [this.#parts.mirror.dir, this.publishDir];
@@ -356,6 +385,7 @@ export class Workspace {
       return null;
     } finally {
       for (const { release } of [mirror, ...submodules.mirrors]) release();
+      await removeIfEmpty(dirname(root));
     }
   }
 

@@ -22,6 +22,7 @@ import { bringWork } from '../pull-branch.ts';
 import { readArtifacts, readRecord } from './attempt-record.ts';
 import { cleanKept, keep } from './kept.ts';
 import { packKept } from './kept-work.ts';
+import { removeIfEmpty, runningFolder, visibleFolder } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { Workspace } from './workspace.ts';
 import type { Attempt, Restored, WorkspaceParts } from './workspace-parts.ts';
@@ -41,13 +42,19 @@ export interface OpenRequest extends Attempt {
   readonly signal: AbortSignal;
 }
 
-/** The folders of this PC's attempts, in `work` in the peer's home. */
+const purpose = 'attempts';
+
+/** The folders of this PC's attempts, in `work` in the peer's home. Without a sandbox, see `visibleFolder`. */
 export class Workspaces {
+  readonly #home: string;
+  readonly #isConfined: boolean;
   readonly #folder: string;
   readonly #mirrors: Mirrors;
   readonly #fateOf: (task: TaskId) => Fate;
 
-  constructor(home: string, mirrors: Mirrors, fateOf: (task: TaskId) => Fate) {
+  constructor(home: string, mirrors: Mirrors, fateOf: (task: TaskId) => Fate, isConfined = true) {
+    this.#home = home;
+    this.#isConfined = isConfined;
     this.#folder = join(home, 'work');
     this.#mirrors = mirrors;
     this.#fateOf = fateOf;
@@ -58,10 +65,13 @@ export class Workspaces {
    * first attempt starts.
    */
   async sweep(): Promise<void> {
-    for (const name of await readdir(this.#folder).catch(() => [])) {
-      if (name.startsWith('kept-')) continue;
-      if (await this.#isWanted(name)) await keep(this.#folder, name);
-      else await removeLeftover(join(this.#folder, name));
+    for (const folder of [this.#folder, await visibleFolder(this.#home, purpose)].filter((one) => one !== null)) {
+      for (const name of await readdir(folder).catch(() => [])) {
+        if (name.startsWith('kept-')) continue;
+        const root = join(folder, name);
+        await ((await this.#isWanted(root)) ? keep(this.#folder, root) : removeLeftover(root));
+      }
+      await removeIfEmpty(folder);
     }
     await this.clean();
   }
@@ -71,8 +81,7 @@ export class Workspaces {
     return cleanKept(this.#folder, (task) => this.#isSettled(task));
   }
 
-  async #isWanted(name: string): Promise<boolean> {
-    const root = join(this.#folder, name);
+  async #isWanted(root: string): Promise<boolean> {
     const record = await readRecord(root);
     if (record === null || this.#isSettled(record.task)) return false;
     const mirrorDir = this.#mirrors.named(record.mirror);
@@ -91,11 +100,12 @@ export class Workspaces {
     const { task, attempt, remote, signal } = request;
     const mirror = await this.#mirrors.refresh(remote, startBranchOf(task.body), signal);
     const name = `${shortTask(task.id)}-${attempt}`;
-    const root = join(this.#folder, name);
+    const folder = this.#isConfined ? this.#folder : await runningFolder(this.#home, purpose, this.#folder);
+    const root = join(folder, name);
     await removeFolder(root);
     try {
       await request.onFetched?.(mirror);
-      const workspace = await this.#fill(root, mirror, request, { keep: () => keep(this.#folder, name) });
+      const workspace = await this.#fill(root, mirror, request, { keep: () => keep(this.#folder, root) });
       await workspace.writeRecord();
       return workspace;
     } catch (error) {
@@ -166,7 +176,17 @@ export class Workspaces {
       fetched?.release();
       return fetched !== null;
     };
-    return new Workspace({ root, ...given, mirror, refresh, submodules, usesLfs: hasLfs, ...about });
+    return new Workspace({
+      root,
+      ...given,
+      mirror,
+      mirrors: this.#mirrors,
+      remote,
+      refresh,
+      submodules,
+      usesLfs: hasLfs,
+      ...about,
+    });
   }
 
   /** The saved work to continue from. If it is in a kept folder, packs it first, in `scratch`. */

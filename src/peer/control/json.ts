@@ -308,7 +308,7 @@ const keptWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
 
 /** Only documented fields: scripts must not rely on fields that a newer peer added. */
 const resultJson = (
-  { branch, commit, pullRequest, verified, secondLook }: TaskResult,
+  { branch, commit, pullRequest, verified, testProblem, secondLook }: TaskResult,
   endedAt: WallMs | null,
   pull: PullFacts | null = null,
 ): NonNullable<TaskJson['result']> => ({
@@ -321,6 +321,7 @@ const resultJson = (
     ...unknownSince(pull?.state ?? pullRequest.state, pull?.at ?? endedAt),
   },
   verified: verified ?? null,
+  ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 

@@ -103,7 +103,7 @@ export const configSchema = z
     setup: z
       .record(z.string().min(1).max(1_000), z.union([z.string().min(1).max(2_000), z.literal(false)]))
       .describe(
-        'The command that [prepares a clone](agents.md#the-setup) before its agent starts, for each repository, like `verify`. `false` runs none. Default: what installs the dependencies.',
+        'The command that [prepares a clone](testing.md) before its agent starts, for each repository, like `verify`. `false` runs none. Default: what installs the dependencies.',
       ),
     lend: z
       .record(z.string().min(1).max(1_000), z.record(innerFileSchema, pathSchema))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isSaved } from '../../../src/agents/attempt/work-loop.ts';
-import type { Verdict } from '../../../src/project/verify/verdict.ts';
+import type { Verdict } from '../../../src/project/testing/verdict.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 
 const finished = (verdict: Verdict) =>

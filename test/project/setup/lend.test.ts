@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { lend } from '../../../src/project/setup/lend.ts';
 import { person } from '../../agents/support.ts';
-import { counted } from '../verify/support.ts';
+import { counted } from '../testing/support.ts';
 import { useSetup } from './support.ts';
 
 const { pc, start } = useSetup();

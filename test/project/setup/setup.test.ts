@@ -6,6 +6,7 @@ import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { validMs } from '../../agents/pc.ts';
 import { person, savedWork } from '../../agents/support.ts';
+import { barePath } from '../support.ts';
 import { useSetup } from './support.ts';
 
 const { pc, start, has } = useSetup();
@@ -47,8 +48,8 @@ describe('the setup', () => {
   });
 
   test('is skipped without its program', async () => {
-    pc.personPushes({ 'Gemfile.lock': '' });
-    process.env.PATH = '/usr/bin:/bin';
+    pc.personPushes({ Gemfile: '' });
+    process.env.PATH = barePath(pc.folder);
     const { published, log } = start({});
     await published();
     expect(await log()).toContain('`bundle install` is skipped: it needs `bundle`, which is not on this PC');

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach } from 'vitest';
 import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner.ts';
-import { defaultSetup, type SetupSettings } from '../../../src/project/setup/choose.ts';
+import { defaultSetup, type SetupSettings } from '../../../src/project/settings.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import { type Attempt, usePc, type Worker } from '../../agents/pc.ts';

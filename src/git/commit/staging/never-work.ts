@@ -8,7 +8,7 @@ import { join } from 'node:path';
 export const neverWork: readonly string[] = [
   // What package managers install, and compilers and test runners keep.
   ...['node_modules', '.venv', '__pycache__', '*.pyc', '.tox', '.*cache', '.nyc_output', '.coverage', '.hypothesis'],
-  // Our own setup makes these (see `installs.ts`), and not every project ignores them.
+  // Our own setup makes these (see `src/project/ecosystems`), and not every project ignores them.
   ...['.bundle', 'vendor/bundle', '*.egg-info'],
   ...['.next', '.nuxt', '.turbo', '.gradle', '.terraform', '.ipynb_checkpoints', '*.tsbuildinfo'],
   // What agents keep for themselves.

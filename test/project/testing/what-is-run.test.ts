@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { barePath } from '../support.ts';
 import { useVerify, verifyTrailer } from './support.ts';
 
 const { pc, start } = useVerify();
@@ -59,13 +60,13 @@ describe('the test command', () => {
     [
       'its program is not here',
       { 'pytest.ini': '', 'uv.lock': '' },
-      { path: '/usr/bin:/bin' },
-      /needs `uv`, which is not on/,
+      { isBare: true },
+      /`uv run pytest` needs a program that is not on/,
     ],
   ])('is missing if %s, which is reported and is not a failure', async (_, files, set, said) => {
     if (Object.keys(files).length > 0) pc.personPushes(files as Readonly<Record<string, string>>);
     const before = process.env.PATH;
-    if ('path' in set) process.env.PATH = set.path;
+    if ('isBare' in set) process.env.PATH = barePath(pc.folder);
     try {
       const commands = 'off' in set ? { [pc.origin]: false as const } : {};
       const { job, published } = start({ executor: 'echo b > b.txt', settings: { commands } });

@@ -1,22 +1,13 @@
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { barePath } from '../support.ts';
 import { useVerify } from './support.ts';
 
 const { pc, start } = useVerify();
 
-/** Leaves only the system's own programs on the PATH, and adds these, which do nothing but end with an exit code. */
 const before = process.env.PATH;
-const has = (programs: Readonly<Record<string, number>>): void => {
-  const folder = join(pc.folder, 'bin');
-  mkdirSync(folder);
-  for (const [name, code] of Object.entries(programs)) {
-    writeFileSync(join(folder, name), `#!/bin/sh\nexit ${code}\n`);
-    chmodSync(join(folder, name), 0o755);
-  }
-  process.env.PATH = `${folder}:/usr/bin:/bin`;
-};
-beforeEach(() => has({ python3: 1 }));
+beforeEach(() => {
+  process.env.PATH = barePath(pc.folder);
+});
 afterEach(() => {
   process.env.PATH = before;
 });
@@ -28,7 +19,7 @@ describe('a PC that lacks what the tests need', () => {
   test.each([
     ['Python without pytest', { 'pytest.ini': '' }, undefined, 'pytest'],
     ['uv', { 'pytest.ini': '', 'uv.lock': '' }, undefined, 'uv run pytest'],
-    ['Go', { 'go.mod': '' }, undefined, 'go test ./...'],
+    ['Go', { 'go.mod': '', 'a_test.go': '' }, undefined, 'go test ./...'],
     ['the program of a given command', { 'a.txt': 'x' }, 'nosuchtool --all', 'nosuchtool --all'],
   ])('refuses before its agent costs anything, if another PC may have it: %s', async (_, files, verify, command) => {
     pc.personPushes(files);

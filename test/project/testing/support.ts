@@ -1,6 +1,6 @@
 import { beforeEach } from 'vitest';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
-import type { VerifySettings } from '../../../src/agents/testing/choose.ts';
+import type { VerifySettings } from '../../../src/project/settings.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import { type Attempt, usePc } from '../../agents/pc.ts';

@@ -1,0 +1,13 @@
+import type { ProjectSettings, SetupSettings, VerifySettings } from '../../project/settings.ts';
+import type { Repository } from '../../protocol/record.ts';
+import { settingFor } from '../intake/repository.ts';
+
+/** What config.json says about one repository. */
+export const projectSettingsFor = (
+  repository: Repository,
+  { setup, verify }: { readonly setup: SetupSettings; readonly verify: VerifySettings },
+): ProjectSettings => ({
+  setup: settingFor(repository, setup.commands),
+  verify: settingFor(repository, verify.commands),
+  lend: settingFor(repository, setup.lend) ?? {},
+});

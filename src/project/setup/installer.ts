@@ -1,0 +1,223 @@
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import type { Obstacle } from '../../protocol/causes.ts';
+import type { Repository } from '../../protocol/record.ts';
+import type { Command, Install } from '../ecosystems/ecosystem.ts';
+import type { Project } from '../projects.ts';
+import type { Deadline, Failure, Shell } from '../shell/shell.ts';
+import { folderOf, type Tree } from '../tree.ts';
+import type { Fresh, WarmCache } from './warm-cache.ts';
+
+/** What a setup has done for one command. */
+export type SetupStep = { readonly command: Command } & (
+  | { readonly type: 'ran' | 'restored' | 'lacks-program' }
+  | { readonly type: 'failed'; readonly failure: Failure }
+);
+
+export interface Warm {
+  readonly cache: WarmCache;
+  readonly repository: Repository;
+  readonly folders: Fresh;
+  /** What the result depends on besides the repository's files. */
+  readonly circumstances: string;
+  /** False if the clone contains code that no person has accepted yet. */
+  readonly mayKeep: boolean;
+}
+
+export interface InstallerOptions {
+  readonly shell: Shell;
+  readonly canRun: (command: Command) => Promise<boolean>;
+  /** A person's command that replaces the usual installs. False: none runs before the agent. */
+  readonly custom: Command | false | null;
+}
+
+/** The last install of a project. */
+interface State {
+  readonly inputs: string;
+  readonly failure: Failure | null;
+  /** The strict command failed before any change, so it cannot judge a change either. */
+  readonly isLenient: boolean;
+}
+
+const inputsOf = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem.inputs);
+
+/** Installs the dependencies of a clone's projects, and again if their manifests change. */
+export class Installer {
+  /** Why a strict install has failed. Tests may fail later for what its fallback has left out. */
+  obstacle: Obstacle | null = null;
+  readonly #options: InstallerOptions;
+  readonly #states = new Map<string, State>();
+  /** The inputs of each project before the agent started. */
+  #original: ReadonlyMap<string, string> = new Map();
+  /** The inputs of all projects when the custom command last ran. */
+  #customInputs = '';
+
+  constructor(options: InstallerOptions) {
+    this.#options = options;
+  }
+
+  /** Prepares a clone that no agent has touched. `wanted` are the projects to install now. */
+  async setUp(
+    top: Tree,
+    all: readonly Project[],
+    wanted: readonly Project[],
+    warm: Warm | null,
+    deadline: Deadline,
+  ): Promise<readonly SetupStep[]> {
+    const { custom, canRun } = this.#options;
+    this.#original = new Map(all.map((project) => [project.id, inputsOf(project)]));
+    if (custom === false) return [];
+    if (custom !== null) return [await this.#setUpCustom(custom, top, all, warm, deadline)];
+    const steps: SetupStep[] = [];
+    const runnable: (readonly [Project, Install])[] = [];
+    for (const project of wanted) {
+      if (project.install === null) continue;
+      if (await canRun(project.install)) runnable.push([project, project.install]);
+      else steps.push({ type: 'lacks-program', command: project.install });
+    }
+    return runnable.length === 0 ? steps : [...steps, ...(await this.#setUpUsual(runnable, top, warm, deadline))];
+  }
+
+  /** It may do anything, such as starting a server, so it always runs. Only the caches of its home are kept. */
+  async #setUpCustom(
+    command: Command,
+    top: Tree,
+    all: readonly Project[],
+    warm: Warm | null,
+    deadline: Deadline,
+  ): Promise<SetupStep> {
+    if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
+    await warm?.cache.restore(warm.repository, null, warm.folders);
+    const failure = await this.#runCustom(command, all, deadline);
+    this.obstacle = failure?.obstacle ?? null;
+    if (failure !== null) return { type: 'failed', command, failure };
+    if (warm?.mayKeep)
+      await warm.cache.keep(
+        warm.repository,
+        { key: null, sources: top.hash(), outputs: [], lenient: [] },
+        warm.folders,
+      );
+    return { type: 'ran', command };
+  }
+
+  async #runCustom(command: Command, all: readonly Project[], deadline: Deadline): Promise<Failure | null> {
+    await this.#options.shell.clear();
+    const failure = await this.#options.shell.run('install', command, deadline, true);
+    // A failure of the first run is not the fault of a change. A later one must be repeated until it is fixed.
+    if (failure === null || this.#customInputs === '') this.#customInputs = `of ${all.map(inputsOf)}`;
+    return failure;
+  }
+
+  async #setUpUsual(
+    runnable: readonly (readonly [Project, Install])[],
+    top: Tree,
+    warm: Warm | null,
+    deadline: Deadline,
+  ) {
+    const parts = [
+      warm?.circumstances,
+      ...runnable.flatMap(([project, { line }]) => [project.id, line, inputsOf(project)]),
+    ];
+    const key = createHash('sha256').update(JSON.stringify(parts)).digest('hex');
+    const before = warm?.mayKeep ? await untrackedIn(top) : [];
+    const restored = (await warm?.cache.restore(warm.repository, key, warm.folders)) ?? null;
+    const steps: SetupStep[] = [];
+    for (const [project, install] of runnable) {
+      if (restored !== null && (install.result === undefined || hasResult(project))) {
+        this.#states.set(project.id, {
+          inputs: inputsOf(project),
+          failure: null,
+          isLenient: restored.lenient.includes(project.id),
+        });
+        // The build before the tests repeats this, and reports a failure.
+        if (install.refresh && restored.sources !== top.hash())
+          await this.#options.shell.run('install', install.refresh, deadline);
+        steps.push({ type: 'restored', command: install });
+        continue;
+      }
+      const failure = await this.#install(project, install, deadline);
+      const command = (this.#states.get(project.id)?.isLenient && install.fallback) || install;
+      steps.push(failure === null ? { type: 'ran', command } : { type: 'failed', command: install, failure });
+    }
+    if (warm?.mayKeep && restored === null && steps.every(({ type }) => type === 'ran')) {
+      const outputs = (await untrackedIn(top)).filter((path) => !before.includes(path));
+      const lenient = [...this.#states].flatMap(([id, { isLenient }]) => (isLenient ? [id] : []));
+      await warm.cache.keep(warm.repository, { key, sources: top.hash(), outputs, lenient }, warm.folders);
+    }
+    return steps;
+  }
+
+  /** Runs the custom command again if a manifest has changed. `all` are the projects as they are now. */
+  async updateCustom(all: readonly Project[], deadline: Deadline): Promise<Failure | null> {
+    const { custom } = this.#options;
+    const isStale = this.#customInputs !== '' && this.#customInputs !== `of ${all.map(inputsOf)}`;
+    return custom && isStale ? this.#runCustom(custom, all, deadline) : null;
+  }
+
+  /** Whether the setup has installed the project, and its manifests have changed since. */
+  isStale(project: Project): boolean {
+    const state = this.#states.get(project.id);
+    return (
+      state !== undefined &&
+      (state.inputs !== inputsOf(project) || (state.failure !== null && !this.#isOriginal(project)))
+    );
+  }
+
+  /** Installs a project for its tests, unless it is installed as it is now. */
+  async update(project: Project, deadline: Deadline): Promise<Failure | null> {
+    const { install } = project;
+    const { custom, canRun } = this.#options;
+    const state = this.#states.get(project.id);
+    if (install === null || !(await canRun(install))) return null;
+    const isCurrent = state?.inputs === inputsOf(project);
+    if (isCurrent && state.failure === null) return null;
+    // The custom command or the agent has installed it in another way.
+    if (
+      hasResult(project) &&
+      (this.#isOriginal(project) ? isCurrent || state === undefined : Boolean(custom) && state === undefined)
+    )
+      return null;
+    if (isCurrent && state.failure?.obstacle) return state.failure;
+    return this.#install(project, install, deadline);
+  }
+
+  #isOriginal(project: Project): boolean {
+    return this.#original.get(project.id) === inputsOf(project);
+  }
+
+  async #install(project: Project, install: Install, deadline: Deadline): Promise<Failure | null> {
+    const { shell } = this.#options;
+    let isLenient = this.#states.get(project.id)?.isLenient ?? false;
+    let failure = await shell.run('install', install, deadline);
+    // Only a failure that the change has caused must stand. A command that hangs would hang again.
+    if (failure !== null && failure.code !== null && install.fallback && (isLenient || this.#isOriginal(project))) {
+      const { obstacle } = failure;
+      isLenient = (await shell.run('install', install.fallback, deadline)) === null;
+      if (isLenient) [failure, this.obstacle] = [null, this.obstacle ?? obstacle];
+    }
+    this.#states.set(project.id, { inputs: inputsOf(project), failure, isLenient });
+    return failure;
+  }
+}
+
+const hasResult = ({ tree, install }: Project): boolean =>
+  install?.result !== undefined && existsSync(join(tree.clone, tree.folder, install.result));
+
+/** The files and whole folders of a clone that git does not track. */
+async function untrackedIn(top: Tree): Promise<readonly string[]> {
+  const folders = new Set(['']);
+  for (const path of top.paths) for (let one = folderOf(path); !folders.has(one); one = folderOf(one)) folders.add(one);
+  const untracked: string[] = [];
+  // Descends only into real folders, because a setup may have put a link in the place of one.
+  const pending = [''];
+  for (const folder of pending) {
+    for (const entry of await readdir(join(top.clone, folder), { withFileTypes: true }).catch(() => [])) {
+      const path = posix.join(folder, entry.name);
+      if (folders.has(path)) pending.push(...(entry.isDirectory() ? [path] : []));
+      else if (!top.has(path) && path !== '.git') untracked.push(path);
+    }
+  }
+  return untracked;
+}

@@ -1,0 +1,55 @@
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { whyNoSandbox } from '../sandbox/support.ts';
+import { makeBareRepository } from '../support/repository.ts';
+import { World } from './world.ts';
+
+let world: World;
+beforeEach(() => {
+  world = new World();
+});
+afterEach(() => world[Symbol.asyncDispose]());
+
+const repositoryWith = (files: Readonly<Record<string, string>>): string =>
+  makeBareRepository(join(world.folder, 'r.git'), files);
+
+async function rehearse(repo: string, ...flags: readonly string[]) {
+  const code = await world.run(['doctor', '--repo', repo, ...flags], { PATH: process.env.PATH });
+  return { code, stdout: world.stdout.join('\n'), stderr: world.stderr.join('\n') };
+}
+
+it('installs and tests as a task would, shows each command with its time, and leaves nothing', async () => {
+  const repo = repositoryWith({ Makefile: 'test:\n\ttest -e made\n' });
+  mkdirSync(world.home);
+  writeFileSync(join(world.home, 'config.json'), JSON.stringify({ setup: { [repo]: 'touch made' } }));
+  const { code, stdout, stderr } = await rehearse(repo);
+  expect(stdout).toMatch(
+    /ok +clone +main \([\d.]+ s\)\nok +install +touch made \([\d.]+ s\)\nok +test +make test \([\d.]+ s\)$/,
+  );
+  expect(stderr).toContain('make test …');
+  expect([code, readdirSync(join(world.home, 'tmp'))]).toEqual([0, []]);
+});
+
+it('shows the output of what fails, and the setting for a command of one’s own', async () => {
+  const repo = repositoryWith({ Makefile: 'test:\n\t@echo no calendar; false\n' });
+  const { code, stdout, stderr } = await rehearse(repo);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('  no calendar')]);
+  expect(stdout).toContain(`"verify": { "${repo}": "YOUR COMMAND" }`);
+});
+
+it('says that a repository without tests cannot be verified', async () => {
+  const { code, stdout } = await rehearse(repositoryWith({ 'a.md': '' }));
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/! +test +none were found/)]);
+});
+
+it.skipIf((await whyNoSandbox()) !== null)(
+  'names the line for config.json that lets the tests reach a host',
+  async () => {
+    const { stdout } = await rehearse(
+      repositoryWith({ Makefile: `test:\n\t@node -e 'fetch("https://api.firm.test")'\n` }),
+      '--json',
+    );
+    expect(JSON.parse(stdout)).toMatchObject({ ok: false, settings: ['"allowHosts": ["api.firm.test"]'] });
+  },
+);

@@ -1,0 +1,101 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { Checkout } from '../../src/project/checkout.ts';
+import { programIn } from '../../src/sandbox/processes/search-path.ts';
+import { noSandbox } from '../../src/sandbox/sandbox.ts';
+import { type Files, useFolder } from '../agents/support.ts';
+import { patientMs } from '../support/wait.ts';
+import { type Sample, samples } from './samples.ts';
+import { writeTree } from './support.ts';
+
+const folder = useFolder();
+/** TOOLCHAINS names more folders with programs, which other tests must not find. */
+const path = [process.env.PATH, process.env.TOOLCHAINS].filter(Boolean).join(delimiter);
+
+beforeEach(() => {
+  writeTree(join(folder.path, 'home'), {});
+  vi.stubEnv('HOME', join(folder.path, 'home'));
+  vi.stubEnv('PATH', path);
+  for (const name of ['VIRTUAL_ENV', 'CONDA_PREFIX']) vi.stubEnv(name, undefined);
+  return () => vi.unstubAllEnvs();
+});
+
+/** Sets the project up, and returns a function that tests it as it is then. */
+async function setUp(files: Files) {
+  const clone = join(folder.path, 'clone');
+  let output: string[] = [];
+  const checkout = await Checkout.open({
+    repository: { type: 'github', owner: 'acme', name: 'widgets' },
+    files: writeTree(clone, files),
+    folder: '',
+    settings: { setup: null, verify: null, lend: {} },
+    warm: null,
+    sandbox: noSandbox,
+    places: { clone, name: 'widgets', writable: [], readable: [], own: folder.path },
+    markPrefix: `real-tools.${crypto.randomUUID()}.`,
+    onEvent: (event) => event.type === 'output' && output.push(event.line),
+  });
+  const deadline = { limits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal: new AbortController().signal };
+  await checkout.setUp(false, deadline);
+  return async (changed: Files = {}) => {
+    writeTree(clone, changed);
+    const plan = await checkout.plan(Object.keys(changed).length > 0 ? Object.keys(changed) : ['/']);
+    const results = plan === null ? [] : await checkout.test(plan, deadline);
+    await checkout.shell.clear();
+    const printed = output.join('\n');
+    output = [];
+    return { results, printed, types: [...new Set(results.map(({ type }) => type))] };
+  };
+}
+
+async function lacks({ needs, probe }: Sample): Promise<string | undefined> {
+  for (const name of needs) {
+    const isThere = name.startsWith('/') ? existsSync(name) : (await programIn(path.split(delimiter), name)) !== null;
+    if (!isThere) return name;
+  }
+  try {
+    if (probe !== undefined) execFileSync('/bin/sh', ['-c', probe], { stdio: 'ignore', cwd: folder.path });
+    return undefined;
+  } catch {
+    return probe;
+  }
+}
+
+test.for(Object.entries(samples))(
+  '%s passes a correct project, and reports a planted bug',
+  async ([name, sample], { skip }) => {
+    const missing = await lacks(sample);
+    if (missing !== undefined) console.log(`${name} is not tested: it needs ${missing}`);
+    skip(missing !== undefined);
+    const run = await setUp(sample.files);
+    const correct = await run();
+    expect(correct.types, correct.printed).toEqual(['passed']);
+    const broken = await run({ [sample.source]: String(sample.files[sample.source]).replace('* 2', '+ 2') });
+    const failure = broken.results.find((result) => result.type === 'failed')?.failure;
+    expect(failure?.stage, broken.printed).toBe('test');
+    // Without such a line, a new failure could not be told from one of the base.
+    expect(failure?.failures.lines.size, broken.printed).toBeGreaterThan(0);
+  },
+);
+
+/** Like vitest and jest, it fails without test files unless told not to. A test passes if it contains "pass". */
+const runner = `#!/bin/sh
+  found=$(find . -name '*.test.js' -print -o -name '*.check.js' -print)
+  [ -n "$found" ] || { echo 'No tests found, exiting with code 1'; [ "$1" = --passWithNoTests ]; exit; }
+  cat $found | grep -q pass`;
+
+test.each<[string, string, Files]>([
+  ['no-tests', 'no test files', { 'src/latest.js': '' }],
+  ['failed', 'a test that fails', { 'a.test.js': 'fail' }],
+  ['passed', 'tests that have other names', { 'a.check.js': 'pass' }],
+  ['failed', 'tests that have other names and fail', { 'a.check.js': 'fail' }],
+])('the result is `%s` for vitest with %s', async (expected, _, files) => {
+  const run = await setUp({
+    'package.json': '{"scripts": {"test": "vitest"}}',
+    'node_modules/.bin/vitest': runner,
+    ...files,
+  });
+  expect((await run()).types).toEqual([expected]);
+});

@@ -1,0 +1,236 @@
+import { execFileSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { findProjects, projectsAround } from '../../src/project/projects.ts';
+import { planFor } from '../../src/project/testing/plan.ts';
+import { toolchainFor } from '../../src/project/toolchain.ts';
+import { Tree } from '../../src/project/tree.ts';
+import { type Files, useFolder } from '../agents/support.ts';
+import { writeTree } from './support.ts';
+
+const folder = useFolder();
+beforeEach(() => {
+  for (const name of ['VIRTUAL_ENV', 'CONDA_PREFIX']) vi.stubEnv(name, undefined);
+  return () => vi.unstubAllEnvs();
+});
+
+const treeOf = (files: Files): Tree => Tree.of(folder.path, writeTree(folder.path, files));
+const named = ({ name, folder }: { readonly name: string; readonly folder: string }) =>
+  folder ? `${folder}: ${name}` : name;
+const manifest = (scripts: object, more: object = {}): string => JSON.stringify({ scripts, ...more });
+const tested = manifest({ test: 'node test.js' });
+
+/** The builds and tests for a change to these files. */
+async function commands(files: Files, ...changed: readonly string[]): Promise<readonly string[]> {
+  const { suites } = await planFor(await findProjects(treeOf(files)), changed.length === 0 ? ['/'] : changed);
+  return [...new Set(suites.flatMap(({ suite }) => [...(suite.build ? [suite.build] : []), suite]).map(named))];
+}
+
+const installs = async (files: Files, within = '') =>
+  projectsAround(await findProjects(treeOf(files), within), within).flatMap(({ install }) => install ?? []);
+
+describe('the tests of a repository', () => {
+  const pytest = { 'pyproject.toml': '[tool.pytest.ini_options]' };
+  const unittest = { 'setup.py': '', 'tests/test_a.py': 'import unittest' };
+  test.each<[string, Files]>([
+    ['npm test', { 'package.json': `\uFEFF${tested}` }],
+    ['pnpm test', { 'package.json': tested, 'pnpm-lock.yaml': '' }],
+    ['yarn test', { 'package.json': tested, 'yarn.lock': '' }],
+    ['bun run test', { 'package.json': tested, 'bun.lock': '' }],
+    ['npm run test:unit', { 'package.json': manifest({ 'test:unit': 'vitest' }) }],
+    ['npm test', { 'package.json': tested, Makefile: 'test:\n' }],
+    ['pytest', pytest],
+    ['pytest', { 'setup.cfg': '[tool:pytest]' }],
+    ['pytest', { 'tests/test_a.py': 'def test_a(): pass' }],
+    ['uv run pytest', { ...pytest, 'uv.lock': '' }],
+    ['python3 -m unittest discover -s tests', unittest],
+    ['python3 -m unittest', { ...unittest, 'tests/__init__.py': '' }],
+    ['make test', { ...unittest, Makefile: 'test:\n' }],
+    ['python3 manage.py test', { 'manage.py': '', 'shop/tests.py': '' }],
+    ['python3 tests/runtests.py', { ...unittest, 'tests/runtests.py': '' }],
+    ['cargo test --workspace', { 'Cargo.toml': '[workspace]', 'core/Cargo.toml': '' }],
+    ['go test ./...', { 'go.mod': '', 'a_test.go': '' }],
+    ['mvn test', { 'pom.xml': '', 'build.gradle': '', 'a/pom.xml': '', 'a/src/test/java/A.java': '' }],
+    ['./mvnw test', { 'pom.xml': '', mvnw: '', 'src/test/java/A.java': '' }],
+    ['./gradlew test', { 'settings.gradle.kts': '', gradlew: '', 'a/build.gradle.kts': '', 'a/src/jvmTest/A.kt': '' }],
+    ['bundle exec rspec', { Gemfile: '', 'spec/a_spec.rb': '' }],
+    ['bundle exec rake test', { Gemfile: '', Rakefile: '', 'test/a_test.rb': '' }],
+    ['composer test', { 'composer.json': '{"scripts": {"test": ["phpunit"]}}' }],
+    ['phpunit', { 'composer.json': '{}', 'phpunit.xml.dist': '' }],
+    ['dotnet test', { 'A.sln': '', 'test/A.Tests/A.Tests.csproj': 'Microsoft.NET.Test.Sdk' }],
+    ['mix test', { 'mix.exs': '', 'test/a_test.exs': '' }],
+    ['make test', { Makefile: 'all:\n\nlint test: all\n\ttrue\n' }],
+    ['make check', { GNUmakefile: 'check:\n' }],
+  ])('are `%s` with %j', async (name, files) => {
+    expect(await commands(files)).toEqual([name]);
+  });
+
+  test.each<[string, Files]>([
+    ['nothing', {}],
+    ['npm’s placeholder', { 'package.json': manifest({ test: 'echo "Error: no test specified" && exit 1' }) }],
+    ['a damaged manifest', { 'package.json': '[' }],
+    ['a project without Python tests', { 'pyproject.toml': '[', 'tests/a.txt': '' }],
+    ['a makefile without the target', { Makefile: 'test := x\nall:\n\ttest -e x\n' }],
+    ['Go without test files', { 'go.mod': '' }],
+    ['CMake without tests', { 'CMakeLists.txt': 'project(a)' }],
+    ['a manifest among the fixtures', { 'test/fixtures/a/package.json': tested }],
+  ])('are not found with %s', async (_, files) => {
+    expect(await commands(files)).toEqual([]);
+  });
+
+  test('are not read through a link or from a pipe', async () => {
+    writeTree(folder.path, { 'real.json': tested });
+    symlinkSync('real.json', join(folder.path, 'package.json'));
+    execFileSync('mkfifo', [join(folder.path, 'Makefile')]);
+    const tree = Tree.of(
+      folder.path,
+      ['package.json', 'Makefile'].map((path) => ({ path, content: '' })),
+    );
+    expect((await planFor(await findProjects(tree), ['/'])).suites).toEqual([]);
+  });
+});
+
+describe('a change runs', () => {
+  const stack = { 'api/pyproject.toml': '[tool.pytest]', 'web/package.json': tested };
+  test.each([
+    ['api/a.py', ['api: pytest']],
+    ['web/a.css', ['web: npm test']],
+    ['schema.json', ['web: npm test', 'api: pytest']],
+  ])('the tests that it touches: %s', async (path, expected) => {
+    expect(await commands(stack, path)).toEqual(expected);
+  });
+
+  test('the Makefile for a language that has no manifest', async () => {
+    expect(await commands({ 'package.json': tested, Makefile: 'test:\n' }, 'a.c')).toEqual(['npm test', 'make test']);
+  });
+
+  test('no test of a language that has none, and says so', async () => {
+    const { untested } = await planFor(await findProjects(treeOf({ 'package.json': tested })), [
+      'a.rb',
+      'a.js',
+      'a.md',
+    ]);
+    expect(untested).toEqual(['a.rb']);
+  });
+
+  test('all modules of Go', async () => {
+    const files = { 'go.mod': '', 'a_test.go': '', 'exp/go.mod': '', 'exp/b_test.go': '' };
+    expect(await commands(files, 'a.go')).toEqual(['go test ./...', 'exp: go test ./...']);
+  });
+
+  const member = (name: string, more: object = {}) => ({
+    [`packages/${name}/package.json`]: manifest({ test: 'x' }, { name, ...more }),
+  });
+  const members = { ...member('core'), ...member('app', { dependencies: { core: '*' } }), ...member('other') };
+
+  test('the changed members of a workspace, and those that depend on them', async () => {
+    const files = { ...members, 'package.json': '{}', 'pnpm-workspace.yaml': "packages: ['packages/*']" };
+    expect(await commands(files, 'packages/core/a.js')).toEqual([
+      'packages/core: pnpm test',
+      'packages/app: pnpm test',
+    ]);
+    expect(await commands(files, 'tsconfig.json')).toHaveLength(3);
+  });
+
+  test('only the root of a workspace if that runs its members', async () => {
+    const root = manifest({ test: 'turbo run test' }, { workspaces: ['packages/**'] });
+    expect(await commands({ ...members, 'package.json': root }, 'packages/core/a.js')).toEqual(['npm test']);
+  });
+});
+
+describe('the build runs before the tests', () => {
+  const scripts = { build: 'tsc', test: 'node test.js' };
+  const built = ['npm run build', 'npm test'];
+  const ci = 'jobs:\n  a:\n    steps:\n      - uses: x\n      - run: npm run build\n      - run: npm test';
+  test.each<[string, Files, readonly string[]]>([
+    ['if CI builds first', { '.github/workflows/ci.yml': ci }, built],
+    ['if tests import its output', { 'test/a.js': "import '../dist/a.js'" }, built],
+    [
+      'if tests import the package',
+      { 'package.json': manifest(scripts, { name: 'a', main: 'lib/a.js' }), 'a.test.js': "require('a')" },
+      built,
+    ],
+    [
+      'if the install builds',
+      { 'package.json': manifest({ ...scripts, prepare: 'npm run build' }) },
+      ['npm run prepare', 'npm test'],
+    ],
+    ['not if nothing needs it', { 'test/a.js': "import '../src/a.js'" }, ['npm test']],
+    [
+      'not twice',
+      { 'package.json': manifest({ ...scripts, pretest: 'npm run build' }), '.github/workflows/ci.yml': ci },
+      ['npm test'],
+    ],
+  ])('%s', async (_, files, expected) => {
+    expect(await commands({ 'package.json': manifest(scripts), ...files })).toEqual(expected);
+  });
+});
+
+describe('the install', () => {
+  test.each<[Files, string]>([
+    [{ 'package-lock.json': '' }, 'npm ci'],
+    [{ 'package.json': '{"dependencies": {"a": "1"}}' }, 'npm install --no-package-lock'],
+    [{ 'pnpm-lock.yaml': '' }, 'pnpm install --frozen-lockfile'],
+    [
+      { 'package.json': '{"packageManager": "pnpm@10.4.1"}', 'package-lock.json': '', 'pnpm-lock.yaml': '' },
+      'pnpm install --frozen-lockfile',
+    ],
+    [{ 'yarn.lock': '# yarn lockfile v1' }, 'yarn install --frozen-lockfile'],
+    [{ 'yarn.lock': '__metadata:' }, 'yarn install --immutable'],
+    [{ 'bun.lock': '' }, 'bun install --frozen-lockfile'],
+    [{ 'pyproject.toml': '', 'poetry.lock': '' }, 'poetry install'],
+    [{ Gemfile: '' }, 'bundle install'],
+    [{ 'composer.json': '' }, 'composer install'],
+  ])('for %j is `%s`', async (files, name) => {
+    expect((await installs({ 'package.json': '{}', ...files })).map(named)).toEqual([name]);
+  });
+
+  test('is not needed without dependencies', async () => {
+    expect(await installs({ 'package.json': '{}', 'pyproject.toml': '', Makefile: '', 'mix.exs': '' })).toEqual([]);
+  });
+
+  test('covers the projects around the task’s folder', async () => {
+    const files = { 'package.json': '{}', 'package-lock.json': '', 'go.mod': '', 'api/requirements.txt': '' };
+    expect((await installs(files)).map(named)).toEqual(['npm ci', 'go mod download']);
+    expect((await installs(files, 'api')).map(named)).toEqual(['npm ci', 'api: pip install', 'go mod download']);
+  });
+
+  const pyproject = `[project]\nname = "a"\noptional-dependencies = { tests = ["b"], docs = ["c"] }
+    [dependency-groups]\ntest = ["d>=1; x", { include-group = "base" }]\nbase = ["e"]\ndev = ["f"]`;
+  test.each<[Files, string]>([
+    [{ 'pyproject.toml': pyproject }, `'d>=1; x' 'e' -e '.[tests]'`],
+    [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --extra tests --group test'],
+    [{ 'setup.py': 'setup(extras_require={"dev": [], "test": []})' }, `-e '.[test]'`],
+    [
+      { 'requirements.txt': '', 'requirements-docs.txt': '', 'tests/requirements.txt': '' },
+      '-q -r requirements.txt -r tests/requirements.txt;',
+    ],
+  ])('of Python has what the tests need: %j', async (files, part) => {
+    expect((await installs(files))[0]?.line).toContain(part);
+  });
+});
+
+describe('the version that a repository names', () => {
+  const home = (): string => join(folder.path, 'home');
+  const versions = ['v98.9.0', 'v98.10.0', 'v9.0.0'].map((name) => [`.nvm/versions/node/${name}/bin/node`, '']);
+  beforeEach(() => {
+    writeTree(home(), Object.fromEntries(versions));
+  });
+
+  test.each<[Files, string]>([
+    [{ '.nvmrc': 'v98\r\n' }, 'v98.10.0'],
+    [{ '.node-version': '98.9' }, 'v98.9.0'],
+    [{ '.nvmrc': 'lts/*', '.tool-versions': 'golang 1\nnodejs 9.0.0' }, 'v9.0.0'],
+  ])('in %j is %s', async (files, version) => {
+    expect(await toolchainFor([treeOf(files)], home())).toEqual({
+      folders: [join(home(), '.nvm/versions/node', version, 'bin')],
+      missing: null,
+    });
+  });
+
+  test('is reported if this PC lacks it', async () => {
+    const { missing } = await toolchainFor([treeOf({ '.nvmrc': '97.1' })], home());
+    expect(missing).toEqual({ code: 'missing-version', subject: 'node 97.1' });
+  });
+});
