@@ -5,8 +5,8 @@ import { noPersonal, readPersonal } from '../../../src/agents/specialists/person
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import type { Confine } from '../../../src/sandbox/sandbox.ts';
 import { useBench } from '../../contracts/executor.ts';
+import { writeFiles } from '../specialists/files.ts';
 import { useFolder } from '../support.ts';
-import { writeFiles } from './files.ts';
 
 const bench = useBench();
 const home = useFolder();
