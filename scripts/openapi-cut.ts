@@ -26,6 +26,7 @@ const operations = new Set([
   ...['pulls/list', 'pulls/create', 'pulls/get', 'pulls/update', 'pulls/list-reviews', 'pulls/list-review-comments'],
   'pulls/list-commits',
   'pulls/update-branch',
+  'repos/get-repo-ruleset',
   ...['pulls/create-reply-for-review-comment', 'checks/list-for-ref', 'repos/get-combined-status-for-ref'],
   ...['checks/list-annotations', 'actions/re-run-workflow-failed-jobs', 'repos/get-branch-rules', 'repos/get-branch'],
   ...['issues/get-parent', 'issues/list-sub-issues'],

@@ -8,6 +8,7 @@ import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { PcTrouble } from '../sandbox/pc-trouble.ts';
+import { refusalText, remedyFor } from './forge/refusal.ts';
 
 /** The reports that end a job. */
 export type Ending = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
@@ -70,6 +71,9 @@ export function describeEnding(ending: Ending): string {
  * run and paid for on one peer after another.
  */
 export function endingOf(error: unknown, costUsd: number | null, mayRepeat = true): Ending {
+  const remedy = remedyFor(error);
+  if (remedy !== null && remedy.by !== 'time')
+    return failed(refusalText(error, remedy), costUsd, remedy.by !== 'agent');
   const why = error instanceof PcTrouble ? error.why : mayRepeat ? causeOf(error) : null;
   if (why !== null) return refused(why);
   const message = messageOf(error);
@@ -132,6 +136,4 @@ export function causeOf(error: unknown): Cause | null {
 
 /** Whether every further attempt would fail too. */
 const isFinal = (error: unknown): boolean =>
-  error instanceof WorkspaceError
-    ? !['bad-result', 'base-rewritten'].includes(error.code) && causeOf(error) === null
-    : codeOf(error) === 'rejected' || codeOf(error) === 'invalid';
+  error instanceof WorkspaceError && !['bad-result', 'base-rewritten'].includes(error.code) && causeOf(error) === null;

@@ -64,7 +64,7 @@ export async function fetchIssue(
     import('./api/writers.ts'),
     import('./issue-text.ts'),
     import('./linked-issues.ts'),
-    import('./branch-name.ts'),
+    import('./rulesets.ts'),
   ]);
   const github = new GitHub(gitHubSettings(env));
   const { octokit } = github;

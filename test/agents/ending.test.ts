@@ -12,7 +12,12 @@ test.each([
 ])('%s makes this PC decline the task, unless a repeat would run the agent again', (code, why) => {
   const error = Object.assign(new Error('why'), { code });
   expect(endingOf(error, 1)).toEqual({ type: 'refused', why: { code: why, said: 'why' } });
-  expect(endingOf(error, 1, false)).toEqual({ type: 'failed', final: false, reason: 'why', costUsd: 1 });
+  expect(endingOf(error, 1, false)).toEqual({
+    type: 'failed',
+    final: false,
+    reason: expect.stringMatching(/^why/),
+    costUsd: 1,
+  });
 });
 
 test('trouble of this PC is never a failure of the task', () => {

@@ -33,7 +33,11 @@ it('work that the git server refuses is kept, and a retry on another PC publishe
   const reason =
     'the server refuses the push (pre-receive hook declined): GH013: rule violations workflow files need another scope';
   expect(task && outcomesOf(task)).toEqual(['failed']);
-  expect(task).toMatchObject({ state: 'failed', reason, keptWork: { finished: true } });
+  expect(task).toMatchObject({
+    state: 'failed',
+    reason: expect.stringContaining(reason),
+    keptWork: { finished: true },
+  });
   const id = task?.id ?? '';
   const told = await mesh.peer('beta').cli(['task', id]);
   expect(told.stdout).toMatch(

@@ -12,6 +12,7 @@ import { noSandboxes, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { identityFor } from '../publish/identity.ts';
+import type { Preflight } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { Access } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
@@ -22,6 +23,7 @@ export interface Means {
   readonly executor: Executor;
   readonly publisher: Publisher;
   readonly forge: Forge;
+  readonly preflight: Preflight;
   readonly sandbox: Sandbox;
   /** The template for pull requests, for repositories without one of their own. */
   readonly template: Promise<string | null>;

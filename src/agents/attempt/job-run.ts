@@ -26,7 +26,9 @@ import {
 } from '../ending.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
+import { noteForAgent } from '../forge/refusal.ts';
 import { Grants } from '../publish/grants.ts';
+import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
 import { publishedWork } from '../publish/published-work.ts';
 import { type Published, Publisher } from '../publish/publisher.ts';
@@ -135,22 +137,24 @@ export class JobRun {
     const template = source.type === 'pull' ? Promise.resolve(null) : forge.pullTemplate();
     template.catch(() => {});
     try {
-      return await this.#inWorkspace({ executor, publisher, forge, sandbox, template });
+      const checked = await preflight(forge, task, this.#parts.identityFor(repository));
+      return await this.#inWorkspace({ executor, publisher, forge, sandbox, template, preflight: checked });
     } finally {
       await allEnded([sandbox.close(), dismissSupervisor()]);
     }
   }
 
   async #inWorkspace(means: Means): Promise<Ending> {
-    const { executor, publisher, forge } = means;
-    const opened = await this.#open(forge, executor);
+    const opened = await this.#open(means);
     const { workspace, saved } = opened;
     let ending: Ending | null = null;
     try {
       const done = await publishedWork(opened, this.#job, this.#event, this.#signal);
-      if (done !== null) ending = this.#withCost(await publisher.adopt(done.commit, done.checks, done.branch));
+      if (done !== null) ending = this.#withCost(await means.publisher.adopt(done.commit, done.checks, done.branch));
       else if (saved?.finished && !hasUnheard(this.#job))
-        ending = await this.#publishSaved(workspace, saved, publisher);
+        ending = await this.#publishSaved(workspace, saved, means).catch((error: unknown) =>
+          this.#runAgent(workspace, means, [noteForAgent(error)]),
+        );
       else ending = await this.#runAgent(workspace, means);
       return ending;
     } finally {
@@ -176,23 +180,16 @@ export class JobRun {
     }
   }
 
-  async #open(forge: Forge, executor: Executor): Promise<Opened> {
-    const { identityFor, access } = this.#parts;
-    const { repository } = this.#job.task.body;
-    const [identity, remote] = await allEnded([
-      identityFor(repository),
-      forge.requireRights().then(() => forge.remote()),
-    ]);
-    if (identity.isUnsigned) this.#say('its commits will not be signed, because git cannot use your key without you');
+  async #open({ executor, preflight: checked }: Means): Promise<Opened> {
     const opened = await openWorkspace({
-      ...{ ...this.#parts, job: this.#job, event: this.#event, remote, executor, identity, signal: this.#signal },
+      ...{ ...this.#parts, job: this.#job, ...checked, event: this.#event, executor, signal: this.#signal },
       say: (text) => this.#say(text),
     });
-    access.lookAgain(repository);
+    this.#parts.access.lookAgain(this.#job.task.body.repository);
     return opened;
   }
 
-  async #runAgent(workspace: Workspace, means: Means): Promise<Ending> {
+  async #runAgent(workspace: Workspace, means: Means, refusals: readonly string[] = []): Promise<Ending> {
     const { executor, publisher, forge, sandbox, template } = means;
     const spent = spentReason(this.#job, executor);
     if (spent !== null) return failed(spent, null, true);
@@ -213,6 +210,7 @@ export class JobRun {
       ...{ ...parts, job: { ...this.#job, task }, executor, specialist, checkpointer, notes: this.notes },
       tests,
       sandbox: tests.checkout.sandbox,
+      publishingNotes: [...means.preflight.notes, ...refusals],
       defaultTemplate: () => template,
     });
     this.#work = work;
@@ -243,7 +241,7 @@ export class JobRun {
       checkpointer.make(commit, true),
     ]);
     this.#isSaved = checkpointer.hasFinished;
-    const ending = await this.#publish(workspace, publisher, { ...outcome, commit, isCurrent, review: work.review });
+    const ending = await this.#publish(workspace, means, { ...outcome, commit, isCurrent, review: work.review });
     return withTestProblem(ending, outcome.verdict);
   }
 
@@ -296,24 +294,23 @@ export class JobRun {
    * I3: the commit carries this attempt's number, even if an earlier attempt did the work, because the fence compares
    * attempt numbers.
    */
-  async #publishSaved(workspace: Workspace, { attempt }: Checkpoint, publisher: Publisher): Promise<Ending> {
+  async #publishSaved(workspace: Workspace, { attempt }: Checkpoint, means: Means): Promise<Ending> {
     this.#say(`publishing what attempt ${attempt} has finished`);
     const verified = workspace.saved?.verified ?? null;
     const snapshot = await workspace.snapshot(this.#signal, verified);
-    if (snapshot.type === 'unchanged') return this.#unchanged(null, workspace, publisher);
+    if (snapshot.type === 'unchanged') return this.#unchanged(null, workspace, means.publisher);
     if (snapshot.type === 'complaint') return failed(describeComplaint(snapshot.complaint), this.#costUsd);
-    const [{ commit }, isCurrent] = [snapshot, await workspace.fetch(this.#signal)];
-    return this.#publish(workspace, publisher, {
-      commit,
-      isCurrent,
+    return this.#publish(workspace, means, {
+      commit: snapshot.commit,
+      isCurrent: await workspace.fetch(this.#signal),
       summary: null,
       verdict: verdictOf(verified),
       review: workspace.reviewTrailer,
     });
   }
 
-  async #publish(workspace: Workspace, publisher: Publisher, work: FinishedWork): Promise<Ending> {
-    const parts = { task: this.#job.task, workspace, publisher, signal: this.#signal };
+  async #publish(workspace: Workspace, means: Means, work: FinishedWork): Promise<Ending> {
+    const parts = { ...means, task: this.#job.task, workspace, signal: this.#signal };
     return this.#withCost(await publishWork({ ...parts, say: (text) => this.#say(text) }, work));
   }
 

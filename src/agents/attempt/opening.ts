@@ -2,8 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { retrying } from '../../base/retry.ts';
 import type { Saved } from '../../git/bundle.ts';
-import type { Identity } from '../../git/commit/commit.ts';
-import type { GitRemote } from '../../git/git.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { OpenRequest } from '../../git/workspace/workspaces.ts';
@@ -14,18 +12,17 @@ import { shortTask, type TaskId } from '../../protocol/values/ids.ts';
 import { causeOf } from '../ending.ts';
 import type { Executor } from '../executors/executor.ts';
 import { type PublishedResult, requireFreeBranch } from '../publish/free-branch.ts';
-import { labelsOf, titleFor } from '../publish/title.ts';
+import type { Preflight } from '../publish/preflight.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
 
 export interface OpeningParts
   extends Pick<JobParts, 'workspaces' | 'files' | 'backoffMs'>,
-    Pick<StepParts, 'signal' | 'say'> {
+    Pick<StepParts, 'signal' | 'say'>,
+    Pick<Preflight, 'remote' | 'identity' | 'subjectLike'> {
   readonly job: Job;
   /** What the task answers: see `eventOf`. */
   readonly event: string;
-  readonly remote: GitRemote;
   readonly executor: Executor;
-  readonly identity: Identity;
 }
 
 export interface Opened {
@@ -46,6 +43,7 @@ export interface Opened {
 export async function openWorkspace(parts: OpeningParts): Promise<Opened> {
   const { job, say } = parts;
   const { saved } = job;
+  if (parts.identity.isUnsigned) say('its commits will not be signed, because git cannot use your key without you');
   const keptOf = keptFor(job);
   if (keptOf !== null) {
     say(`fetching the repository, and what task ${shortTask(keptOf)} has left on this PC`);
@@ -122,12 +120,10 @@ async function open(
   parts: OpeningParts,
   { saved = null, keptOf = null, published = null }: Earlier,
 ): Promise<Omit<Opened, 'saved'>> {
-  const { job, event, remote, executor, workspaces, identity, backoffMs, signal } = parts;
+  const { job, event, remote, executor, workspaces, identity, subjectLike, backoffMs, signal } = parts;
   const { task, attempt } = job;
   const { session, coAuthor = null } = executor;
   const request = { task, attempt, event, remote, identity, coAuthor, session, saved, keptOf, published, signal };
-  const subjectLike = (subjects: readonly string[]) =>
-    titleFor({ title: task.body.title, labels: labelsOf(task) }, subjects);
   let result: PublishedResult | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
     if (task.body.source.type !== 'pull') result = await requireFreeBranch(mirror, request);

@@ -33,6 +33,8 @@ export interface WorkParts extends StepParts, Pick<JobParts, 'reviewer' | 'askFo
   readonly defaultTemplate: () => Promise<string | null>;
   readonly checkpointer: Checkpointer;
   readonly notes: Notes;
+  /** What the forge demands of the commits, and why it has refused them. */
+  readonly publishingNotes: readonly string[];
 }
 
 /** `commit` is in the workspace's `publishDir`. If there is a verdict, the tests could write to that repository. */
@@ -272,7 +274,7 @@ export class WorkLoop {
     const { session = null, heard = [] } = job.saved?.checkpoint ?? {};
     notes.open(isContinued && session !== null && session === executor.session ? heard : []);
     const opening = isHandover(job) ? handoverText(job.task, this.#about()) : goOnText(job.task);
-    const goOn = [opening, ...this.#parts.tests.notes.map((note) => `- ${note}\n`)].join('');
+    const goOn = [opening, ...this.#cloneNotes.map((note) => `- ${note}\n`)].join('');
     if (isContinued || changedSince === null) return this.#runAgent(isContinued ? goOn : null);
     return this.#runAgent(moreText(job.task, changedSince), rulesFor(job.task, this.#about()));
   }
@@ -286,12 +288,16 @@ export class WorkLoop {
     return text === null ? own : { text };
   }
 
+  get #cloneNotes(): readonly string[] {
+    return [...this.#parts.tests.notes, ...this.#parts.publishingNotes];
+  }
+
   #about(): About {
     const { workspace } = this.#parts;
     return {
       verify: this.#parts.tests.line,
       template: this.#template,
-      notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#parts.tests.notes)],
+      notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#cloneNotes)],
     };
   }
 

@@ -1,6 +1,7 @@
 import type { Checks } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
 import type { Picture } from '../../github/attachments.ts';
+import type { CommitRules } from '../../github/patterns.ts';
 import type { Reply } from '../../github/text/replies.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Fork, Repository } from '../../protocol/record.ts';
@@ -59,6 +60,8 @@ export interface Forge {
   remote(): Promise<GitRemote>;
   /** Called before an agent starts. @throws ForgeError if it is known that this login may not publish. */
   requireRights(): Promise<void>;
+  /** `base` null: the default branch. Absent: the forge does not tell its rules. */
+  commitRules?(branch: string, base: string | null): Promise<CommitRules>;
   /** A picture in the text of an issue or pull request. Null if it cannot be loaded. */
   picture(issue: number, id: string): Promise<Picture | null>;
   /** A file that somebody has attached to such a text. Null if it cannot be loaded. */

@@ -6,7 +6,7 @@ import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.
 import { initBare } from '../../git/mirror.ts';
 import { type CommitId, commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import type { BranchTip, Push, Pushed } from './forge.ts';
-import { refusalIn } from './refusal.ts';
+import { refusalIn, remedyFor } from './refusal.ts';
 
 /**
  * Reads and writes the branches of a remote using only git, so it works with every forge. All functions throw GitError.
@@ -119,7 +119,7 @@ function whyNotPushed(error: GitError, { url }: GitRemote): GitError {
   const as = (code: GitErrorCode, message = error.message): GitError =>
     new GitError(code, message, error.stderr, error.exitCode, error.stdout);
   const refusal = refusalIn(error);
-  if (refusal !== null) return as('rejected', refusal);
+  if (refusal !== null) return as(remedyFor(as('rejected', refusal))?.by === 'time' ? 'network' : 'rejected', refusal);
   // The server's git accepts fetches but not pushes.
   if (error.code === 'not-found') return as('forbidden');
   return error.code === 'failed' && !isAbsolute(url) ? as('network') : error;

@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import { isWorkOf } from '../../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../../git/git.ts';
+import { unlessHidden, unlessMissing } from '../../github/api/answers.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import {
   type GitHub,
@@ -11,15 +12,20 @@ import {
   stateOf,
 } from '../../github/api/github.ts';
 import { IssueClient } from '../../github/api/issue-client.ts';
+import { rightsIn } from '../../github/api/rights.ts';
 import { loadFile, loadPicture, type Picture } from '../../github/attachments.ts';
-import type { Reply } from '../../github/text/replies.ts';
+import { type CommitRules, noCommitRules } from '../../github/patterns.ts';
+import { commitRules } from '../../github/rulesets.ts';
+import { outsideThread, type Reply } from '../../github/text/replies.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { BranchTip, Forge, PullRequestDraft, Push, Pushed } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git-branches.ts';
+import { Refusal, wayAround } from './refusal.ts';
 
 /** If reading the list of pull requests takes longer, the list is too old to decide whether to open a new one. */
 const MaxLookMs = 20_000;
+const ProbeMs = 10_000;
 
 /** A question for the repository's present name, and when it was asked. */
 interface Asked {
@@ -88,15 +94,49 @@ export class GitHubForge implements Forge {
   }
 
   async requireRights(): Promise<void> {
-    const { owner, name, permissions, archived } = await this.#facts();
-    if (archived === true) {
-      const what = `${owner.login}/${name} is archived, so nobody can push to it`;
-      throw new ForgeError('invalid', what, 'unarchive it in its settings', null);
-    }
+    const { owner, name, permissions, archived, has_pull_requests: takesPulls } = await this.#facts();
+    const slug = `${owner.login}/${name}`;
+    if (archived === true)
+      throw new Refusal(`${slug} is archived, so nobody can push to it`, {
+        by: 'person',
+        fix: 'unarchive it in its settings',
+      });
+    if (takesPulls === false)
+      throw new Refusal(`${slug} takes no pull requests`, { by: 'person', fix: 'enable them in its settings' });
+    const { settings } = this.#github;
     // For an App, GitHub reports no permissions of its own here.
-    if (this.#github.settings.login.type === 'app' || permissions?.push !== false) return;
-    const what = `this login may not push to ${owner.login}/${name}`;
-    throw new ForgeError('forbidden', what, 'log in with an account that may', 403);
+    const isApp = settings.login.type === 'app';
+    if (!isApp && permissions?.push === false)
+      throw new ForgeError('forbidden', `this login may not push to ${slug}`, 'log in with an account that may', 403);
+    const { missing = [] } = isApp ? await rightsIn(settings, { owner: owner.login, name }) : {};
+    const lacking = missing.find(({ permission }) => permission === 'pull_requests: write')?.permission;
+    const permission = lacking ?? ((await this.#mayPush()) ? null : 'contents: write');
+    if (permission !== null)
+      throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
+  }
+
+  /**
+   * The API shows the rights of the person, and not those of their token. The first request of a push tells these, and
+   * changes nothing. Any other trouble with it is left to git.
+   */
+  async #mayPush(): Promise<boolean> {
+    const { url, authorization } = await this.remote();
+    const headers = authorization === null ? {} : { authorization };
+    try {
+      const init = { headers, redirect: 'manual', signal: AbortSignal.timeout(ProbeMs) } as const;
+      const answer = await this.#github.settings.fetch(`${url}/info/refs?service=git-receive-pack`, init);
+      await answer.body?.cancel();
+      return answer.status !== 403;
+    } catch {
+      return true;
+    }
+  }
+
+  async commitRules(branch: string, base: string | null): Promise<CommitRules> {
+    // A fork has rules of its own.
+    if (this.#fork !== null) return noCommitRules;
+    const { owner, name, default_branch } = await this.#facts();
+    return commitRules(this.#github.octokit, { owner: owner.login, name }, branch, base ?? default_branch);
   }
 
   /** No work fails for lack of it. */
@@ -174,7 +214,7 @@ export class GitHubForge implements Forge {
     const { branch, base, title, body, draft: isDraft } = draft;
     const pull: NewPull = { head: branch, base: base ?? default_branch, title, body, draft: isDraft };
     try {
-      return resultOf(await this.#create(present, pull), draft);
+      return resultOf(await this.#create(present, pull, default_branch), draft);
     } catch (error) {
       if (!(error instanceof ForgeError && error.status === 422)) throw error;
       // Somebody else may have opened one in the meantime.
@@ -210,28 +250,58 @@ export class GitHubForge implements Forge {
     const { owner, name } = await this.#present().facts;
     const present = { owner: owner.login, name };
     const known = await this.#github.reviewComments(present, pull);
-    for (const { comment, body, marker } of replies) {
-      if (comment === null) continue;
+    const issues = new IssueClient(this.#github.octokit, present);
+    const conversation = replies.length === 0 ? [] : await issues.comments(pull);
+    const isSaid = ({ marker }: Reply): boolean => conversation.some(({ body }) => body?.includes(marker));
+    for (const reply of replies) {
+      const { comment, body, marker } = reply;
+      if (comment === null) {
+        if (!isSaid(reply)) await issues.comment(pull, body);
+        continue;
+      }
       const isThere = known.some((one) => one.in_reply_to_id === comment && one.body.includes(marker));
-      if (!isThere) await this.#github.reply(present, pull, comment, body).catch(unlessGone);
+      if (isThere || isSaid(outsideThread(reply))) continue;
+      try {
+        // A reviewer may have deleted the comment while the agent was working.
+        await unlessMissing(this.#github.reply(present, pull, comment, body));
+      } catch (error) {
+        if (wayAround(error) !== 'conversation') throw error;
+        await issues.comment(pull, outsideThread(reply).body);
+      }
     }
-    const inConversation = replies.filter(({ comment }) => comment === null);
-    await new IssueClient(this.#github.octokit, present).commentOnce(pull, inConversation);
   }
 
+  /** The work is published even if GitHub refuses this: a person can do it with a click. */
   async markReady(pull: number): Promise<void> {
     const { owner, name } = await this.#github.repository(this.#name);
-    await this.#github.markReady({ owner: owner.login, name }, pull);
+    await unlessHidden(this.#github.markReady({ owner: owner.login, name }, pull));
   }
 
-  /** Some GitHub plans have no drafts. The description always says what is not ready. */
-  async #create(name: RepositoryName, pull: NewPull): Promise<Pull> {
+  async #create(name: RepositoryName, pull: NewPull, defaultBranch: string): Promise<Pull> {
     try {
       return await this.#github.createPull(name, pull);
     } catch (error) {
-      if (!pull.draft || !(error instanceof ForgeError && error.code === 'invalid')) throw error;
-      return this.#github.createPull(name, { ...pull, draft: false });
+      const other = await this.#instead(name, pull, defaultBranch, wayAround(error));
+      if (other === null) throw error;
+      return this.#create(name, other, defaultBranch);
     }
+  }
+
+  /** What GitHub may take in place of a pull request that it has refused. Null if nothing is left to try. */
+  async #instead(
+    name: RepositoryName,
+    pull: NewPull,
+    defaultBranch: string,
+    way: ReturnType<typeof wayAround>,
+  ): Promise<NewPull | null> {
+    // The description always says what is not ready.
+    if (way === 'no-draft' && pull.draft) return { ...pull, draft: false };
+    if (way !== 'other-base' || pull.base === defaultBranch) return null;
+    const renamed = await this.#github.presentNameOf(name, pull.base);
+    if (renamed !== null) return renamed === pull.base ? null : { ...pull, base: renamed };
+    // The base was probably merged. If not, this pull request brings its commits along, so a person must look first.
+    const note = `**\`${pull.base}\` was deleted during the work,** so this goes to \`${defaultBranch}\`. Check its commits before you merge it.`;
+    return { ...pull, base: defaultBranch, draft: true, body: `${note}\n\n${pull.body}` };
   }
 
   /**
@@ -283,11 +353,6 @@ export class GitHubForge implements Forge {
         return null;
     }
   }
-}
-
-/** A reviewer may have deleted the comment while the agent was working. */
-function unlessGone(error: unknown): void {
-  if (!(error instanceof ForgeError && error.code === 'not-found')) throw error;
 }
 
 const StateOrder = ['open', 'merged', 'closed'] as const;

@@ -3,8 +3,11 @@ import { onlyWorkflows } from '../../git/commit/workflows.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { wayAround } from '../forge/refusal.ts';
 import type { Review } from '../review/review.ts';
 import { describeWork } from './describe.ts';
+import { withNewestBase } from './newest-base.ts';
+import type { Preflight } from './preflight.ts';
 import type { Published, Publisher } from './publisher.ts';
 import type { WorkDescription } from './pull-request.ts';
 
@@ -15,17 +18,21 @@ export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict
   readonly isCurrent: boolean;
 }
 
+/** The base may move again while the work is merged with it. */
+const mostMerges = 3;
+
 interface Parts {
   readonly task: Task;
   readonly workspace: Workspace;
   readonly publisher: Publisher;
+  readonly preflight: Preflight;
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
 }
 
 /** Publishes the part of the work that may be published. @throws WorkspaceError if there is none. */
 export async function publishWork(
-  { task, workspace, publisher, signal, say }: Parts,
+  { task, workspace, publisher, preflight, signal, say }: Parts,
   { commit: work, isCurrent, summary, verdict, review }: FinishedWork,
 ): Promise<Published> {
   const isMore = task.body.source.type === 'pull';
@@ -42,11 +49,24 @@ export async function publishWork(
     verdict,
     review,
     leftOut,
+    lacksSignature: preflight.lacksSignature,
     ...about,
   }));
-  const publishing = isMore
-    ? publisher.addToPull(commit, base.commit, publishDir, describing)
-    : publisher.publish(commit, publishDir, describing, isNewBranch);
-  const [published] = await allEnded([publishing, describing]);
+  const target = isMore ? task.body.base : base.branch;
+  const publish = async (work: CommitId, merges: number): Promise<Published> => {
+    const described = merges === 0 ? describing : Promise.resolve({ ...(await describing), mergedWith: target });
+    try {
+      return await (isMore
+        ? publisher.addToPull(work, base.commit, publishDir, described)
+        : publisher.publish(work, publishDir, described, isNewBranch));
+    } catch (error) {
+      if (wayAround(error) !== 'merge-base' || target === null || merges >= mostMerges) throw error;
+      const merged = await withNewestBase({ workspace, identity: preflight.identity, signal }, work, target);
+      if (merged === null) throw error;
+      say(`GitHub takes the work only with the newest workflows of ${target}: publishing ${merged.slice(0, 10)}`);
+      return publish(merged, merges + 1);
+    }
+  };
+  const [published] = await allEnded([publish(commit, 0), describing]);
   return published;
 }

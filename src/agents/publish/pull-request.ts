@@ -24,6 +24,10 @@ export interface WorkDescription {
   readonly title?: string;
   /** The base, if its history was replaced while the agent worked, and the work was moved to the new one. */
   readonly rewritten?: string | null;
+  /** The base, if its newest commit was merged into the finished work. */
+  readonly mergedWith?: string | null;
+  /** Whether the base takes only signed commits, and these are not. */
+  readonly lacksSignature?: boolean;
   /** Files and folders that a tool or the agent left behind, and that are not published. */
   readonly leftBehind?: readonly string[];
   /** Whether the repository's commits are usually signed off, and this one is not. */
@@ -53,6 +57,8 @@ export function pullRequestText(
     ...(verified === null ? [] : [verified]),
     ...(review === null ? [] : [reviewText(review)]),
     ...(rewritten === null ? [] : [rewrittenText(rewritten)]),
+    ...(description.mergedWith ? [mergedText(description.mergedWith)] : []),
+    ...(description.lacksSignature ? [signatureText] : []),
     ...(lacksSignOff ? [unsignedText] : []),
     ...(weakened === undefined ? [] : weakenedText(weakened)),
     ...(leftBehind.length === 0 ? [] : [leftBehindText(leftBehind)]),
@@ -66,6 +72,14 @@ export function pullRequestText(
 
 const rewrittenText = (branch: string): string =>
   `Somebody replaced the history of \`${oneLine(branch, 200)}\` during the work. This change was then moved to the new history, and not tested there.`;
+
+const mergedText = (branch: string): string =>
+  `A workflow changed on \`${oneLine(branch, 200)}\` during the work. This change was then merged with that branch, and not tested again.`;
+
+const signatureText = [
+  '**Not signed**, although the base takes only signed commits. Run `git rebase --gpg-sign --force-rebase` on this branch,',
+  'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
+].join(' ');
 
 const leftBehindText = (paths: readonly string[]): string =>
   `**Not included:** files that a tool wrote, or that the agent did not commit.\n\n${fenced(paths.join('\n'), 2_000)}`;

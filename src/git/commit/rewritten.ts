@@ -61,12 +61,17 @@ export async function moveToNewHistory(
 }
 
 /** Merges the changes between `from` and `commit` into `to`. Returns the new tree; null if there are conflicts. */
-async function applied(request: SnapshotRequest, commit: CommitId, from: CommitId, to: CommitId) {
-  const { publishDir, scratch } = request;
+export async function applied(
+  request: Pick<SnapshotRequest, 'publishDir' | 'scratch' | 'signal'>,
+  commit: CommitId,
+  from: CommitId,
+  to: CommitId,
+) {
+  const { publishDir, scratch, signal } = request;
   const files = join(scratch, 'files');
   await mkdir(files);
   const env = { GIT_WORK_TREE: files, GIT_INDEX_FILE: join(scratch, 'new-history-index') };
-  const index: GitOptions = { ...inPublish(request), cwd: files, env };
+  const index: GitOptions = { gitDir: publishDir, signal, cwd: files, env };
   return withoutConversion(publishDir, async () => {
     await git(['read-tree', '--reset', '-u', to], index);
     const isMerged = await holds(['merge-recursive', from, '--', to, commit], index);

@@ -4,7 +4,7 @@ import type { RepositoryName } from '../logins/login.ts';
 import { parsed, unlessHidden } from './answers.ts';
 
 /** Many rules have no parameters, such as `deletion`. */
-const ruleSchema = z.object({ type: z.string(), parameters: z.unknown().optional() });
+const ruleSchema = z.object({ type: z.string(), parameters: z.unknown().optional(), ruleset_id: z.int().optional() });
 export type BranchRule = z.infer<typeof ruleSchema>;
 
 /**

@@ -16,6 +16,7 @@ const repositorySchema = z.object({
   default_branch: z.string(),
   private: z.boolean(),
   archived: z.boolean().optional(),
+  has_pull_requests: z.boolean().optional(),
   permissions: z.object({ push: z.boolean() }).optional(),
 });
 export type RepositoryFacts = z.infer<typeof repositorySchema>;
@@ -108,6 +109,12 @@ export class GitHub {
   async hasBranch({ owner, name }: RepositoryName, branch: string): Promise<boolean> {
     const asked = this.octokit.rest.git.getRef({ owner, repo: name, ref: `heads/${branch}` });
     return (await unlessMissing(asked)) !== null;
+  }
+
+  /** Follows a renaming. Null if there is no such branch. */
+  async presentNameOf({ owner, name }: RepositoryName, branch: string): Promise<string | null> {
+    const found = await unlessMissing(this.octokit.rest.repos.getBranch({ owner, repo: name, branch }));
+    return found && parsed(z.object({ name: z.string() }), found.data).name;
   }
 
   /** What is at the path on a branch (null: the default branch). Returns null if there is nothing. */

@@ -62,12 +62,17 @@ function stateText({ task, pull }: Reported, nameOf: NameOf): string {
     }
     case 'failed':
       return task.question === null
-        ? `failed: ${plain(task.reason ?? '')}\n\nTo try again, put the label on again or comment \`/peer\`.`
+        ? `failed: ${plain(task.reason ?? '')}\n\n${againText(task)}`
         : `asks: ${plain(task.question)}\n\nTo answer, write a comment that starts with \`/peer\`.`;
     case 'cancelled':
       return 'stopped: the task was cancelled.';
   }
 }
+
+const againText = ({ id, keptWork }: TaskJson): string =>
+  keptWork?.finished === true
+    ? `The work is finished and saved. Once the cause is removed, \`peer retry ${id.slice(0, 8)}\` publishes it.`
+    : 'To try again, put the label on again or comment `/peer`.';
 
 function workingText({ attempts, history }: TaskJson): string {
   const start = `${attempts.at(-1)?.startedAt.slice(0, 16).replace('T', ' ')} UTC.`;

@@ -29,7 +29,9 @@ test('work that a server hook declines is saved, and a retry publishes it withou
   await pushed(first);
   expect(await first.reports.wait('failed')).toEqual({
     ...{ type: 'failed', final: true, costUsd: null },
-    reason: 'the server refuses the push (pre-receive hook declined): no branch may be named peer/*',
+    reason: expect.stringContaining(
+      'the server refuses the push (pre-receive hook declined): no branch may be named peer/*',
+    ),
   });
   const checkpoint = first.reports.lastCheckpoint;
   expect(checkpoint?.finished).toBe(true);

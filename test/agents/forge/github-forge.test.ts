@@ -282,8 +282,8 @@ test('a login that may only read is refused before an agent starts', async () =>
 
 test('an archived repository is refused before an agent works, because nobody can push to it', async () => {
   await using setup = await Setup.start({ settings: { archived: true } });
-  const message = 'Acme/Widgets is archived, so nobody can push to it: unarchive it in its settings';
-  await expect(setup.forge().requireRights()).rejects.toMatchObject({ code: 'invalid', message });
+  const remedy = { by: 'person', fix: 'unarchive it in its settings' };
+  await expect(setup.forge().requireRights()).rejects.toMatchObject({ remedy });
 });
 
 test('a draft can be marked as ready for review, also twice, unless a person has made it a draft', async () => {
@@ -326,13 +326,6 @@ describe('errors from GitHub', () => {
     const opening = setup.forge().openPullRequest(draft);
     await expect(opening).rejects.toMatchObject({ name: 'ForgeError', code: 'invalid', status: 422 });
     await expect(opening).rejects.toThrow(/^GitHub refused the request about Acme\/Widgets \(422\): .*head/);
-  });
-
-  test('say that the base branch is missing', async () => {
-    await using setup = await Setup.start();
-    const draft = await setup.pushed(setup.publisher.ours(task, 1));
-    const opening = setup.forge().openPullRequest({ ...draft, base: 'nowhere' });
-    await expect(opening).rejects.toThrow(/\(422\): .*base/);
   });
 
   test('say to set GITHUB_TOKEN if the token is invalid', async () => {

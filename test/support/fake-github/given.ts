@@ -55,6 +55,10 @@ export interface FakeRepository {
   readonly files?: Readonly<Record<string, string>>;
   /** What the names of branches must match. */
   readonly branchRule?: { readonly operator: string; readonly pattern: string };
+  /** More rules. Without `only`, they apply to every branch. */
+  readonly rules?: readonly { readonly type: string; readonly parameters?: object; readonly only?: string }[];
+  /** Whether the logins may bypass them. */
+  readonly mayBypass?: boolean;
   /** How the names of branches begin that people may create. Default: all may be created. */
   readonly newBranches?: string;
   /** Settings as the API shows them, such as `allow_auto_merge`. */
@@ -79,4 +83,6 @@ export interface FakeToken {
   readonly token: string;
   readonly login: string;
   readonly rights: 'read' | 'write';
+  /** A fine-grained token may do less with contents than its owner. */
+  readonly contents?: 'read';
 }

@@ -85,6 +85,10 @@ export class RepositoryState {
   readonly privateMembers: readonly string[];
   readonly branchRule: FakeRepository['branchRule'];
   readonly newBranches: string;
+  readonly rules: NonNullable<FakeRepository['rules']>;
+  readonly mayBypass: boolean;
+  /** The present names of renamed branches. */
+  readonly renamedBranches = new Map<string, string>();
   readonly settings: Readonly<Record<string, boolean>>;
   pushedAt = '2026-01-01T00:00:00Z';
   readonly pictures: NonNullable<FakeRepository['pictures']>;
@@ -121,6 +125,8 @@ export class RepositoryState {
     this.people = given.people ?? {};
     this.privateMembers = given.privateMembers ?? [];
     this.branchRule = given.branchRule;
+    this.rules = given.rules ?? [];
+    this.mayBypass = given.mayBypass === true;
     this.newBranches = given.newBranches ?? '';
     this.settings = given.settings ?? { allow_auto_merge: true };
     this.requiredChecks = given.requiredChecks ?? null;

@@ -65,6 +65,8 @@ export const operations: Readonly<Record<string, Operation>> = {
   'repos/get': ({ repository, token, shapes }) => ok(shapes.repository(repository, token?.rights ?? null)),
   'repos/get-collaborator-permission-level': getPermission,
   'repos/get-branch-rules': getRules,
+  'repos/get-repo-ruleset': ({ repository: { mayBypass }, shapes }) =>
+    ok(fill(shapes.description, 'repository-ruleset', { current_user_can_bypass: mayBypass ? 'always' : 'never' })),
   'repos/get-branch': getBranch,
   'issues/get': getIssue,
   'issues/list-for-repo': listIssues,
@@ -165,12 +167,17 @@ function getRules({ repository, params }: RepositoryCall): Answer {
     ...(branchRule === undefined ? [] : [{ type: 'branch_name_pattern', parameters: branchRule }]),
     ...(checks.length === 0 ? [] : [{ type: 'required_status_checks', parameters }]),
     ...(resolvedBy === 'ruleset' ? [{ type: 'pull_request', parameters: resolving }] : []),
+    ...repository.rules.flatMap(({ only = params.branch, ...rule }) =>
+      only === params.branch ? { ...rule, ruleset_id: 1 } : [],
+    ),
   ]);
 }
 
-function getBranch({ repository, params, shapes }: RepositoryCall): Answer {
+function getBranch({ repository, params, shapes, url }: RepositoryCall): Answer {
   const name = params.branch ?? '';
   const sha = repository.branch(name);
+  const location = new URL(`./${repository.renamedBranches.get(name)}`, url).href;
+  if (repository.renamedBranches.has(name)) return { ...refusal(301, 'Moved Permanently'), headers: { location } };
   if (sha === null) return notFound;
   const contexts = repository.protectedChecks;
   const checks = contexts.map((context) => ({ context, app_id: null }));

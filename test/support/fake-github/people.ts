@@ -1,3 +1,4 @@
+import { git } from '../repository.ts';
 import type { Discussion } from './discussion.ts';
 import type { FakeIssue } from './given.ts';
 import type { CommentState, PullState, RepositoryState } from './model.ts';
@@ -87,6 +88,11 @@ export class People {
       draft: false,
       ...(fork !== undefined && { fork: this.#find(fork) }),
     }).number;
+  }
+
+  renameBranch(branch: string, to: string, slug?: string): void {
+    git(this.#find(slug).gitDir, 'branch', '--move', branch, to);
+    this.#find(slug).renamedBranches.set(branch, to);
   }
 
   removeBranch(branch: string, slug?: string): void {

@@ -328,7 +328,7 @@ function gitRight(
 ): GitRight {
   if (token === undefined) return 'login-needed';
   if (token === null) return repository === undefined || repository.isPrivate || isPush ? 'login-needed' : 'read';
-  return repository === undefined ? 'hidden' : token.rights;
+  return repository === undefined ? 'hidden' : (token.contents ?? token.rights);
 }
 
 /** GitHub reports most failures of GraphQL with the status 200, and some with nothing but a message. */
