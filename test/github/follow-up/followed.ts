@@ -15,7 +15,7 @@ const name = { owner: 'acme', name: 'widgets' };
 const branch = 'peer/issue-7';
 export const minute = 60_000;
 
-/** An open pull request of the mesh on a fake GitHub, and the follower that looks after it. `anna` may write. */
+/** An open pull request of the mesh on a fake GitHub, and the follower that looks after it. `anna` and the mesh may write. */
 export class Followed implements AsyncDisposable {
   readonly github: FakeGitHub;
   readonly pull: number;
@@ -41,7 +41,7 @@ export class Followed implements AsyncDisposable {
     this.#follower = new Follower({
       client: new WatchClient(gitHubSettings(env), now).pulls,
       now,
-      mayAsk: async (login) => login === 'anna',
+      mayAsk: async (login) => login === 'anna' || login === 'mesh-bot',
       isRequest: (body) => body.startsWith('/peer '),
       isOrder: async () => false,
       ...{ isStopped: () => false, continuedAt: () => null, adopted: () => [] },
