@@ -254,3 +254,10 @@ describe('an issue whose label or comment started the work', () => {
     expect(text).toContain('/peer oil it');
   });
 });
+
+test('an issue is read on a server that counts its sub-issues, but does not list them', async () => {
+  await using setup = await Setup.start({ issues: [issue(), issue({ number: 8, parent: 7 })] });
+  setup.github.plan('issues/list-sub-issues', { type: 'answer', status: 404 });
+  expect((await fetchIssue(setup.env(), name, 7)).text).toBe('It squeaks.');
+  expect(setup.github.requests.map(({ operation }) => operation)).toContain('issues/list-sub-issues');
+});

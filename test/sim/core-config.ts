@@ -22,6 +22,7 @@ export function configOf(
       ...(spec.agents?.[0] ?? { name: 'script', account: spec.account ?? null }),
       next: spec.agents?.slice(1) ?? [],
     },
+    noGitHub: spec.noGitHub,
     budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },
     ...{ timing, openTasks: spec.openTasks },
     ...(spec.onlyAsked && { onlyAsked: true }),

@@ -18,6 +18,8 @@ export interface PeerSpec {
   readonly wallOffsetMs?: number;
   /** Not started together with the world. */
   readonly later?: boolean;
+  /** Why its login to GitHub does not work now. */
+  readonly noGitHub?: () => { readonly code: 'token-rejected' } | null;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
   readonly meshDailyUsd?: number;

@@ -13,14 +13,17 @@ const room = 40;
 /** Of the terminal's width, so that the note has room, too. */
 const titleShare = 0.5;
 
-/** The tasks as `peer status` prints them, in the same groups as on the live screen. Pure. */
+/** The tasks as `peer status` prints them, in the same groups as on the live screen. `alerts` need a person too. Pure. */
 export function describeGroups(
   tasks: readonly TaskJson[],
   nameOf: Names,
   nowMs: number,
   columns: number | null,
+  alerts: readonly string[] = [],
 ): string {
-  if (tasks.length === 0) return 'no tasks yet: submit one with `peer submit`';
+  const alerted = alerts.map((text) => `  ${text}`);
+  const alone = alerts.length === 0 ? [] : [`${headings.person} ${alerts.length}`, ...alerted];
+  if (tasks.length === 0) return inParts(alone, ['no tasks yet: submit one with `peer submit`']);
   const titleOf = titlesOf(tasks);
   const groups = grouped(tasks, nowMs);
   const shares = sharesOf(groups, room);
@@ -36,7 +39,9 @@ export function describeGroups(
   // One table, so that the columns of all groups are aligned.
   const [, ...lines] = table(['', '', ''], rows, { columns }).split('\n');
   const parts = groups.map(({ name, tasks: all }, index) => [
-    `${headings[name]} ${all.length}`,
+    ...(name === 'person'
+      ? [`${headings[name]} ${all.length + alerts.length}`, ...alerted]
+      : [`${headings[name]} ${all.length}`]),
     ...lines.splice(0, shares[index]),
   ]);
   const open = shown.flatMap(({ group, task }) => (isOpen(group) ? [task] : []));
@@ -44,7 +49,11 @@ export function describeGroups(
   const rest = groups.some((group, index) => group.tasks.length > (shares[index] ?? 0))
     ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
     : [];
-  return inParts(...parts, [...below, ...helpFor(open, columns), ...rest]);
+  return inParts(groups.some(({ name }) => name === 'person') ? [] : alone, ...parts, [
+    ...below,
+    ...helpFor(open, columns),
+    ...rest,
+  ]);
 }
 
 /** Whether its tasks may have a question, or a reason to wait. */

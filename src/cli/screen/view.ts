@@ -103,6 +103,7 @@ function overview(state: State): readonly Line[] {
   const layout = layoutOf(state);
   const { isWide, listWidth, storyWidth, storyHeight } = layout;
   const lists = [
+    ...layout.alerts.map((text) => [span(` ${text}`, 'bold', 'red')]),
     ...peerTable(state, listWidth, layout.peersHeight),
     taskPosition(state, listWidth, layout.tasksHeight),
     ...filled(taskList(state, listWidth, layout.tasksHeight), layout.tasksHeight),

@@ -106,7 +106,7 @@ export function controlApp(
 
   app.get('/health', (c) => c.json({ status: isStopping ? 'stopping' : 'ok', peer: service.self }));
   app.get('/api/cluster/status', (c) => c.json(statusJson(service, watching)));
-  app.get('/api/peers', (c) => c.json(peersJson(service)));
+  app.get('/api/peers', (c) => c.json(peersJson(service, watching)));
   app.get('/api/node/info', (c) => c.json(nodeJson(service)));
   app.get('/api/tasks', (c) => c.json(tasksJson(service.view())));
   app.get('/api/tasks/:id', (c) => withTask(c, service, (task) => c.json(knownJson(service.view(), task))));

@@ -29,7 +29,7 @@ import type { PeerService } from '../service.ts';
 import { currentStall } from './foreseen.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './shapes.ts';
-import { notWatching, type Watching, watchesJson } from './watches.ts';
+import { notWatching, type Watching, watchesJson, watchProblems } from './watches.ts';
 
 export type { StatusJson } from './shapes.ts';
 
@@ -198,7 +198,7 @@ export const spendJson = ({ here, meshUsd, budgets }: SpendView): SpendJson => (
 });
 
 /** Everything except the tasks. */
-export function peersJson(service: PeerService): PeersJson {
+export function peersJson(service: PeerService, watching: Watching = notWatching): PeersJson {
   const view = service.view();
   return {
     peer: service.self,
@@ -211,12 +211,15 @@ export function peersJson(service: PeerService): PeersJson {
     spend: spendJson(view.spend()),
     lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: iso(lostAt) })),
     refused: [...service.refused()],
-    problems: service.problems().map((problem) => ({ type: problem.type, text: problemText(problem) })),
+    problems: [
+      ...service.problems().map((problem) => ({ type: problem.type, text: problemText(problem) })),
+      ...watchProblems(service, watching),
+    ],
   };
 }
 
 export const statusJson = (service: PeerService, watching: Watching = notWatching): StatusJson => ({
-  ...peersJson(service),
+  ...peersJson(service, watching),
   ...watchesJson(service, watching),
   tasks: tasksJson(service.view()),
 });

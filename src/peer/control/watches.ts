@@ -48,6 +48,26 @@ export const watchesJson = (service: PeerService, watching: Watching): WatchesJs
   rateLimit: watching.rateLimit(),
 });
 
+/** The repositories that no PC polls now, and why. While one does, nothing needs a person. */
+export function watchProblems(
+  service: PeerService,
+  watching: Watching,
+): readonly { readonly type: string; readonly text: string }[] {
+  const stopped =
+    watching === notWatching
+      ? []
+      : service
+          .view()
+          .watches()
+          .filter(({ poller }) => poller === null);
+  return stopped.flatMap(({ key, watch: { owner, name } }) => {
+    const here = watching.here(key);
+    const why =
+      here === null ? 'this PC has no GitHub login, and `peer watch` on the others says why they cannot' : here.problem;
+    return why === null ? [] : { type: 'watch', text: `no PC watches ${owner}/${name}: ${why}` };
+  });
+}
+
 const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watching: Watching): WatchJson => ({
   repository: `${watch.owner}/${watch.name}`,
   label: watch.label,

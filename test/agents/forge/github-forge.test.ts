@@ -254,6 +254,21 @@ test.each([false, true])('the pictures of an issue are loaded (private repositor
   expect(await setup.forge().picture(7, 'ffff')).toBeNull();
 });
 
+test('the pictures of a review and of its comments on lines are loaded in a private repository', async () => {
+  const bytes = Buffer.from('GIF89a');
+  await using setup = await Setup.start({ isPrivate: true, pictures: { a1: bytes, b2: bytes } });
+  const { pullRequest } = await setup.forge().openPullRequest(await setup.pushed(setup.publisher.ours(task, 1)));
+  const said = (id: string) => ({
+    pull: 1,
+    author: 'ann',
+    body: `![](https://github.com/user-attachments/assets/${id})`,
+  });
+  setup.github.discussion().comment({ ...said('a1'), path: 'a.txt', replyTo: null });
+  setup.github.discussion().review({ ...said('b2'), state: 'COMMENTED' });
+  for (const id of ['a1', 'b2'])
+    expect(await setup.forge().picture(pullRequest?.number ?? 0, id)).toEqual({ bytes, type: 'gif' });
+});
+
 test.each([false, true])('the files of an issue are loaded (private repository: %s)', async (isPrivate) => {
   await using setup = await Setup.start({ isPrivate, files: { '1/crash.log': 'It broke.' } });
   const { serverUrl } = setup.github;

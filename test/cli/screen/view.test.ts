@@ -308,3 +308,12 @@ it('`d` shows what the agent has changed, without obeying its files', async () =
   ]);
   expect(wantedDiff(step(state, { type: 'key', key: 'escape' }))).toBeNull();
 });
+
+it('says that a person is needed while no PC watches a repository, and until when', () => {
+  const text =
+    'no PC watches acme/widgets: the rest of the GitHub rate limit is reserved for you: watching continues at 14:05';
+  const status = { ...statusJson(new FakeService(makeView('Fix it'))), problems: [{ type: 'watch', text }] };
+  const lines = screenLines(stateOf(status, 80, 24)).map(plainText);
+  expect(lines.slice(1, 3).join('').trim()).toBe(`Needs you: ${text}`);
+  expect(lines.join()).toContain('Fix it');
+});

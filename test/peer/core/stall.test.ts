@@ -157,6 +157,22 @@ describe('a task whose electors are gone', () => {
 });
 
 describe('a repository that refused this PC', () => {
+  it('gets new bids from it as soon as GitHub accepts its token again', () => {
+    const token = { isValid: false, hasFailed: false };
+    const noGitHub = () => (token.isValid || !token.hasFailed ? null : ({ code: 'token-rejected' } as const));
+    const world = new World([{ name: 'alpha', noGitHub }], {
+      agent: () => {
+        token.hasFailed = true;
+        return [[100, token.isValid ? readyToPush : { type: 'refused', why: { code: 'token-rejected' } }]];
+      },
+    });
+    const task = firstTask(world);
+    world.runFor(60_000);
+    expect(world.started).toHaveLength(1);
+    token.isValid = true;
+    untilPhase(world, task, 'done', 10_000);
+  });
+
   it('gets new bids from it ten minutes later, without any other event', () => {
     const isRefused = { value: true };
     const world = new World(five.slice(0, 1), {

@@ -129,13 +129,25 @@ function reply(call: RepositoryCall, { number }: PullState): Answer {
   return created(commentJson(call, comment));
 }
 
-const commentJson = ({ shapes }: RepositoryCall, comment: LineCommentState): Json =>
+/** As in issues, the HTML has the only address of a picture that works without a browser. */
+const htmlOf = (body: string, { origin }: URL): string =>
+  body.replaceAll(/!\[.*?\]\(.*?\/assets\/([\w-]+)\)/g, `<img src="${origin}/signed/$1?jwt=1">`);
+
+const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState): Json =>
   fill(shapes.description, 'pull-request-review-comment', {
+    body_html: htmlOf(comment.body, url),
     ...{ id: comment.id, body: comment.body, path: comment.path, diff_hunk: '@@ -1 +1 @@\n+text' },
     ...{ user: accountOf(comment.author), created_at: comment.at, updated_at: comment.at },
     ...(comment.place ?? { line: 1 }),
     ...(comment.replyTo !== null && { in_reply_to_id: comment.replyTo }),
   });
 
-const reviewJson = ({ shapes }: RepositoryCall, { id, body, state, author, at }: ReviewState): Json =>
-  fill(shapes.description, 'pull-request-review', { id, body, state, user: accountOf(author), submitted_at: at });
+const reviewJson = ({ shapes, url }: RepositoryCall, { id, body, state, author, at }: ReviewState): Json =>
+  fill(shapes.description, 'pull-request-review', {
+    id,
+    body,
+    body_html: htmlOf(body, url),
+    state,
+    user: accountOf(author),
+    submitted_at: at,
+  });

@@ -261,13 +261,18 @@ function associationOf(repository: RepositoryState, login: string): string {
 }
 
 /** Whether git can merge the branch into its base. */
+/** By the two commits. Tests ask thousands of times. */
+const merges = new Map<string, boolean>();
+
 export function isMergeable(repository: RepositoryState, { base, commit }: PullState): boolean {
+  const key = `${repository.branch(base)} ${commit}`;
   try {
-    git(repository.gitDir, 'merge-tree', '--write-tree', `refs/heads/${base}`, commit);
-    return true;
+    if (!merges.has(key)) git(repository.gitDir, 'merge-tree', '--write-tree', `refs/heads/${base}`, commit);
+    merges.set(key, merges.get(key) ?? true);
   } catch {
-    return false;
+    merges.set(key, false);
   }
+  return merges.get(key) === true;
 }
 
 function dependenciesOf(repository: RepositoryState, issue: IssueState): Json {

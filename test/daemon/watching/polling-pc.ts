@@ -1,0 +1,100 @@
+import { join } from 'node:path';
+import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
+import { RestingPulls } from '../../../src/daemon/watching/resting-pulls.ts';
+import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { GitHub } from '../../../src/github/api/github.ts';
+import { gitHubSettings } from '../../../src/github/api/settings.ts';
+import { ProgressComments } from '../../../src/github/report/progress-comments.ts';
+import { WatchClient } from '../../../src/github/watch/client.ts';
+import { RepositoryWatcher } from '../../../src/github/watch/repository-watcher.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
+import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { issueKey } from '../../../src/protocol/values/task-key.ts';
+import type { Watch } from '../../../src/protocol/watch.ts';
+import { name, Setup } from '../../agents/forge/github-setup.ts';
+import { World } from '../../cli/world.ts';
+import { VirtualClock } from '../../github/watch/virtual-clock.ts';
+import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import type { FakeIssue } from '../../support/fake-github/given.ts';
+import { git } from '../../support/repository.ts';
+
+/** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */
+export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
+  const world = new World();
+  const clock = new VirtualClock();
+  // Tasks count as recent by the real clock. The digests of pull requests depend on the time of day.
+  const dayMs = 24 * 3_600_000;
+  await clock.pass(Math.floor(Date.now() / dayMs) * dayMs - clock.now());
+  const setup = await Setup.start({ issues, people: { anna: 'write' } }, undefined, clock.now);
+  const { github } = setup;
+  const watch: Watch = { ...name, label: 'peer', since: clock.now(), bots: [], budgetUsd: null, ...(base && { base }) };
+  if (base !== undefined) git(setup.bare, 'branch', base, 'main');
+  const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
+  const service = new FakeService();
+  service.reply = (command: Command): Reply => {
+    if (command.type === 'submit') {
+      const view = makeView(command.draft.title, {}, command.draft, clock.now());
+      service.views.set(view.task.id, view);
+      return { type: 'submitted', task: view.task.id };
+    }
+    for (const pull of command.type === 'pulls' ? command.pulls : []) {
+      for (const [id, view] of service.views) {
+        const { phase } = view.state;
+        if (phase.name === 'done' && phase.result.pullRequest?.number === pull.number)
+          service.views.set(id, { ...view, pull });
+      }
+    }
+    return { type: 'pulls-noted' };
+  };
+
+  /** The task of this issue ends with a pull request. Returns its number. */
+  const publish = (issue: number): number => {
+    const key = issueKey(name, issue);
+    const source = { type: 'issue' as const, number: issue, url: 'u', author: 'anna', labels: [] };
+    const made = makeView(`Issue ${issue}`, {}, { key, source, repository: { type: 'github', ...name } }, clock.now());
+    const view = [...service.views.values()].find(({ task }) => task.body.key === key) ?? made;
+    const branch = `peer/issue-${issue}`;
+    git(setup.bare, 'update-ref', `refs/heads/${branch}`, commit);
+    const number = github.openPull({ title: 'Work', head: branch, base: base ?? 'main', author: 'mesh-bot' });
+    const result = { branch, commit, pullRequest: { number, url: 'u', state: 'open' } } as const;
+    const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
+    service.views.set(view.task.id, { ...view, state });
+    return number;
+  };
+
+  /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
+  const start = (pc: string) => {
+    const env = setup.env();
+    const resting = new RestingPulls(join(world.folder, `${pc}.json`));
+    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, resting);
+    const watcher = new RepositoryWatcher(
+      watch,
+      new WatchClient(gitHubSettings(env), clock.now),
+      mesh,
+      clock.now,
+      () => {},
+    );
+    const comments = new ProgressComments(new GitHub(gitHubSettings(env)), clock, wallMs(0), clock.now);
+    return async (): Promise<void> => {
+      await watcher.look();
+      await mesh.saveResting();
+      const reported = [...service.views.values()].map((view) => ({
+        task: taskJson(view),
+        pull: view.pull,
+        failed: [],
+        base: view.task.body.base,
+      }));
+      await comments.report(watch, reported, () => pc);
+      await clock.pass(30_000);
+    };
+  };
+  const end = async (): Promise<void> => {
+    world[Symbol.dispose]();
+    await setup[Symbol.asyncDispose]();
+  };
+  const submitted = () =>
+    service.commands.flatMap((command) => (command.type === 'submit' ? command.draft.source : []));
+  return { github, service, clock, commit, publish, start, submitted, [Symbol.asyncDispose]: end };
+}

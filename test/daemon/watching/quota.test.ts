@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { watchedMesh } from './polling-pc.ts';
+
+const passed = { name: 'test', step: 'Test', log: '', conclusion: 'success' } as const;
+
+async function withPulls(count: number) {
+  const issues = Array.from({ length: count }, (_, index) => ({ number: index + 1, title: 'Work', labels: ['peer'] }));
+  const mesh = await watchedMesh(issues);
+  const pulls = issues.map(({ number }) => mesh.publish(number));
+  mesh.github.discussion().check(mesh.commit, [passed]);
+  const requestsOf = async (poll: () => Promise<void>): Promise<number> => {
+    const before = mesh.github.requests.length;
+    await poll();
+    return mesh.github.requests.length - before;
+  };
+  return { ...mesh, pulls, requestsOf };
+}
+
+test('more than a hundred pull requests are followed, and a new poller needs a few requests for them', async () => {
+  await using mesh = await withPulls(105);
+  const { github, service, pulls, requestsOf } = mesh;
+  await mesh.start('alpha')();
+  const messages = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls.length : []));
+  expect(messages).toEqual([Limits.pullsPerMessage, 5]);
+
+  // Another PC has heard the state of the pull requests. A PC that restarts alone has only its file.
+  expect(await requestsOf(mesh.start('beta'))).toBeLessThan(25);
+  for (const [id, view] of service.views) service.views.set(id, { ...view, pull: null });
+  const poll = mesh.start('alpha');
+  expect(await requestsOf(poll)).toBeLessThan(25);
+  expect(await requestsOf(poll)).toBeLessThan(15);
+
+  github.discussion().review({ pull: pulls[0] ?? 0, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
+  for (let polls = 0; polls < 5; polls += 1) await poll();
+  expect(mesh.submitted()).toMatchObject([{ number: pulls[0], why: 'reviews' }]);
+});
+
+test('a pull request that rests is read again when its checks fail, or when it is merged', async () => {
+  await using mesh = await withPulls(4);
+  const poll = mesh.start('alpha');
+  await poll();
+  mesh.github.mergePull(mesh.pulls[0] ?? 0);
+  mesh.github.discussion().check(mesh.commit, [{ ...passed, conclusion: 'failure' }]);
+  await poll();
+  expect([...mesh.service.views.values()][0]?.pull?.state).toBe('merged');
+  expect(mesh.submitted()).toMatchObject(mesh.pulls.slice(1).map((number) => ({ number, why: 'checks' })));
+});
+
+test.each([
+  ['fails once', { status: 502 }, 0],
+  ['is refused', { status: 200, kind: 'FORBIDDEN' }, 4],
+])('if the overview %s, the right number of pull requests is read', async (_, answer, reads) => {
+  await using mesh = await withPulls(4);
+  const poll = mesh.start('alpha');
+  await poll();
+  const before = mesh.github.requests.length;
+  mesh.github.plan('graphql', { type: 'answer', ...answer });
+  await poll();
+  expect(mesh.github.requests.slice(before).filter(({ operation }) => operation === 'pulls/get')).toHaveLength(reads);
+});
