@@ -12,7 +12,7 @@ import {
   stateOf,
 } from '../../github/api/github.ts';
 import { IssueClient } from '../../github/api/issue-client.ts';
-import { rightsIn } from '../../github/api/rights.ts';
+import { mayPush, rightsIn } from '../../github/api/rights.ts';
 import { loadFile, loadPicture, type Picture } from '../../github/attachments.ts';
 import { type CommitRules, noCommitRules } from '../../github/patterns.ts';
 import { commitRules } from '../../github/rulesets.ts';
@@ -25,7 +25,6 @@ import { Refusal, wayAround } from './refusal.ts';
 
 /** If reading the list of pull requests takes longer, the list is too old to decide whether to open a new one. */
 const MaxLookMs = 20_000;
-const ProbeMs = 10_000;
 
 /** A question for the repository's present name, and when it was asked. */
 interface Asked {
@@ -110,26 +109,9 @@ export class GitHubForge implements Forge {
       throw new ForgeError('forbidden', `this login may not push to ${slug}`, 'log in with an account that may', 403);
     const { missing = [] } = isApp ? await rightsIn(settings, { owner: owner.login, name }) : {};
     const lacking = missing.find(({ permission }) => permission === 'pull_requests: write')?.permission;
-    const permission = lacking ?? ((await this.#mayPush()) ? null : 'contents: write');
+    const permission = lacking ?? ((await mayPush(settings, { owner: owner.login, name })) ? null : 'contents: write');
     if (permission !== null)
       throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
-  }
-
-  /**
-   * The API shows the rights of the person, and not those of their token. The first request of a push tells these, and
-   * changes nothing. Any other trouble with it is left to git.
-   */
-  async #mayPush(): Promise<boolean> {
-    const { url, authorization } = await this.remote();
-    const headers = authorization === null ? {} : { authorization };
-    try {
-      const init = { headers, redirect: 'manual', signal: AbortSignal.timeout(ProbeMs) } as const;
-      const answer = await this.#github.settings.fetch(`${url}/info/refs?service=git-receive-pack`, init);
-      await answer.body?.cancel();
-      return answer.status !== 403;
-    } catch {
-      return true;
-    }
   }
 
   async commitRules(branch: string, base: string | null): Promise<CommitRules> {

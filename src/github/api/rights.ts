@@ -33,13 +33,13 @@ export interface Rights {
 
 /**
  * Finds out what the login may not do in a repository, without writing anything there. GitHub names an App's
- * permissions and a classic token's scopes. With a fine-grained token, it can only try to read. @throws ForgeError
+ * permissions and a classic token's scopes. A fine-grained token can only be tried out. @throws ForgeError
  */
 export async function rightsIn(settings: GitHubSettings, repository: RepositoryName): Promise<Rights> {
   const octokit = createOctokit(settings, { pausesMs: [] });
   return settings.login.type === 'app'
     ? rightsOfApp(octokit, settings, repository)
-    : rightsOfToken(octokit, repository);
+    : rightsOfToken(octokit, settings, repository);
 }
 
 async function rightsOfApp(
@@ -57,12 +57,17 @@ async function rightsOfApp(
 
 const repositorySchema = z.object({
   private: z.boolean(),
+  html_url: z.string(),
   permissions: z.object({ push: z.boolean() }).optional(),
 });
 
-async function rightsOfToken(octokit: Octokit, { owner, name: repo }: RepositoryName): Promise<Rights> {
+async function rightsOfToken(
+  octokit: Octokit,
+  settings: GitHubSettings,
+  { owner, name: repo }: RepositoryName,
+): Promise<Rights> {
   const { data, headers } = await octokit.rest.repos.get({ owner, repo });
-  const { private: isPrivate, permissions } = parsed(repositorySchema, data);
+  const { private: isPrivate, permissions, html_url: page } = parsed(repositorySchema, data);
   const writes = needs.filter(({ level }) => level === 'write');
   if (permissions?.push !== true) {
     return { missing: writes.map(({ what }) => ({ what, permission: 'write access to the repository' })), unknown: [] };
@@ -82,7 +87,35 @@ async function rightsOfToken(octokit: Octokit, { owner, name: repo }: Repository
   for (const need of needs.filter(({ level }) => level === 'read')) {
     if (await isForbidden(reads[need.permission])) missing.push(asMissing(need));
   }
+  // If only GITHUB_API_URL is set, the token is not meant for the default server.
+  if (page.startsWith(`${settings.serverUrl}/`) && !(await mayPush(settings, { owner, name: repo })))
+    missing.push({ what: 'push', permission: 'contents: write' });
   return { missing, unknown: writes.map(asMissing) };
+}
+
+const probeMs = 10_000;
+
+/**
+ * The API shows the rights of a person, and not those of their token. The first request of a push tells these, and changes
+ * nothing. Any other trouble with it is left to git.
+ */
+export async function mayPush(
+  { serverUrl, login, fetch }: GitHubSettings,
+  repository: RepositoryName,
+): Promise<boolean> {
+  const authorization = `Basic ${Buffer.from(`x-access-token:${await login.token(repository)}`).toString('base64')}`;
+  const url = `${serverUrl}/${repository.owner}/${repository.name}.git/info/refs?service=git-receive-pack`;
+  try {
+    const answer = await fetch(url, {
+      headers: { authorization },
+      redirect: 'manual',
+      signal: AbortSignal.timeout(probeMs),
+    });
+    await answer.body?.cancel();
+    return answer.status !== 403;
+  } catch {
+    return true;
+  }
 }
 
 const asMissing = ({ what, permission, level }: Need): MissingRight => ({

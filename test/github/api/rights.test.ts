@@ -33,6 +33,8 @@ describe('the missing rights of a login are found without writing anything', () 
     expect(await textFor(setup)).toBe('acme/widgets: the login cannot read commit statuses (it needs statuses: read)');
     setup.github.plan('repos/get-combined-status-for-ref', { type: 'answer', status: 422 });
     expect(await textFor(setup)).toContain('GitHub does not say');
+    setup.github.plan('git', { type: 'answer', status: 403 });
+    expect(await textFor(setup)).toBe('acme/widgets: the login cannot push (it needs contents: write)');
   });
 
   test('for a user who has only read access', async () => {
@@ -52,5 +54,6 @@ describe('the missing rights of a login are found without writing anything', () 
     expect(await textFor(setup, env)).toBe(
       'acme/widgets: the login cannot open pull requests (it needs pull_requests: write), label and comment on issues (it needs issues: write), read checks (it needs actions: read), read checks of other services (it needs checks: read)',
     );
+    await expect(setup.forgeOf(env).requireRights()).rejects.toThrow('give it pull_requests: write');
   });
 });
