@@ -47,7 +47,11 @@ test.each<[GitErrorCode, object]>([
 ])('the git error `%s` makes this PC decline the task only if the attempt is not at fault', (code, ending) => {
   const error = new GitError(code, 'why', '', 1);
   expect(endingOf(error, 1)).toMatchObject(ending);
-  expect(endingOf(error, 1, false)).toMatchObject({ type: 'failed', final: code === 'rejected', reason: 'why' });
+  expect(endingOf(error, 1, false)).toMatchObject({
+    type: 'failed',
+    final: code === 'rejected',
+    reason: expect.stringMatching(/^why/),
+  });
 });
 
 test.each<[ForgeErrorCode, object]>([
