@@ -14,6 +14,7 @@ import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/exec
 import { remarksFor } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/second-look.ts';
+import { afterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests, Change } from '../testing/attempt-tests.ts';
 import { describeVerdict, fixText } from '../testing/verdict-text.ts';
@@ -92,6 +93,8 @@ export class WorkLoop {
   /** Whether the agent's last run has changed nothing. Another would cost as much, and do the same. */
   #isStuck = false;
   #template: PullTemplate | null = null;
+  /** Whether the agent had to be told that its work is wrong. */
+  #hasFailed = false;
   readonly #space: SpaceWatch;
   readonly #signal: AbortSignal;
 
@@ -152,6 +155,7 @@ export class WorkLoop {
         break;
       }
       if (result.type === 'finished') await workspace.leaveOutSince(result.commit, this.#signal);
+      this.#hasFailed ||= problem !== null;
       if (problem === null) fixes -= 1;
       else say(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
       const next = await this.#runAgent(told);
@@ -325,7 +329,7 @@ export class WorkLoop {
     this.#isSaved = false;
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
-        specialist,
+        specialist: this.#hasFailed ? afterFailure(specialist) : specialist,
         prompt: withMore(prompt, followUp === null ? known + news : known),
         followUp: followUp === null ? null : withMore(followUp, news),
         words: {

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
@@ -42,4 +44,19 @@ test.each([
   await reports.wait('failed');
   expect(seen).toMatchObject([{ name: 'testing', model }]);
   expect(await log()).toMatch(said);
+});
+
+test('work that breaks the tests on a small model is fixed on the default one', async () => {
+  const models: (string | null)[] = [];
+  const agent: Executor = {
+    ...seeing([]),
+    run: async ({ specialist, cwd }) => {
+      writeFileSync(join(cwd, 'b.txt'), models.push(specialist.model) === 1 ? 'wrong' : 'right');
+      return { type: 'finished', summary: null };
+    },
+  };
+  const requires = { specialties: ['frontend'], explicit: false, reason: '' };
+  const job = jobFor(pc.task({ requires, verify: '! grep -s wrong b.txt' }));
+  await pc.start(agent, job, { specialists: await readCatalogue(pc.folder) }).published();
+  expect(models).toEqual(['claude-haiku-5-5', null]);
 });
