@@ -38,7 +38,7 @@ test.each(versions)(
     expect(await bench.run(codex, { personal, confine: async (command) => command })).toMatchObject({
       type: 'finished',
     });
-    for (const text of ['Use tabs.', 'About release.', 'About mine.'])
+    for (const text of ['Use tabs.', 'release/SKILL.md', 'mine/SKILL.md'])
       expect(JSON.stringify(api.calls[0]?.body)).toContain(text);
     expect(['docs.txt', 'notes.txt', 'mail.txt'].map(bench.read)).toEqual(['', '', null]);
   },
