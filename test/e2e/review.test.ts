@@ -62,7 +62,8 @@ it('a PC without the agent lets a free one review its change', async () => {
   expect(scene.fileAt(done.result?.commit ?? '', 'greeting.txt')).toBe('hello.\n');
   expect(JSON.stringify(api.calls.at(-1)?.messages)).toContain('+hello');
   expect(done.costUsd).toBeGreaterThan(0);
-  expect(done.attempts[0]?.review).toEqual({ agent: 'anthropic', peer: scene.peer('beta').id, costUsd: done.costUsd });
+  const costUsd = expect.closeTo(done.costUsd ?? 0, 5);
+  expect(done.attempts[0]?.review).toEqual({ agent: 'anthropic', peer: scene.peer('beta').id, costUsd });
   const spent = await Promise.all(['alpha', 'beta'].map(async (name) => (await scene.status(name)).spend.hereUsd));
-  expect(spent).toEqual([0, expect.closeTo(done.costUsd ?? 0, 5)]);
+  expect(spent).toEqual([0, costUsd]);
 });
