@@ -1,4 +1,5 @@
 import { secrets } from '../../base/secrets/secrets.ts';
+import { spawn } from '../../base/supervisor.ts';
 import { markGit } from '../../git/git.ts';
 import type { FreeBytes } from '../../git/space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
@@ -78,7 +79,7 @@ export interface AgentRunnerOptions {
 export class Runner implements AgentRunner {
   readonly #parts: JobParts;
   readonly #jobs = new Map<RunId, { readonly job: JobRun; readonly ended: Promise<void> }>();
-  readonly #swept: Promise<void>;
+  #sweeping: Promise<void> | null = null;
   /** The reviews for other PCs that are under way. */
   readonly #reviews = new Map<Promise<ReviewNews>, AbortController>();
   #closing = false;
@@ -87,9 +88,16 @@ export class Runner implements AgentRunner {
   constructor(options: AgentRunnerOptions) {
     this.#parts = partsOf(options);
     markGit(`${this.#parts.markPrefix}git`);
-    this.#swept = this.#sweep();
-    // The first job that waits for it reports the error.
-    this.#swept.catch(() => {});
+    spawn('cleaning up after the last run', () => this.#swept);
+  }
+
+  /** No job starts before the sweep has succeeded. If it fails, the next job tries it again. */
+  get #swept(): Promise<void> {
+    this.#sweeping ??= this.#sweep().catch((error: unknown) => {
+      this.#sweeping = null;
+      throw error;
+    });
+    return this.#sweeping;
   }
 
   start(job: Job, onReport: (report: AgentReport) => void): void {
@@ -123,10 +131,11 @@ export class Runner implements AgentRunner {
 
   ended(): void {
     // The next start removes what cannot be removed now.
-    void this.#swept
-      .then(() => this.#parts.workspaces.clean())
-      .then(() => this.#prune())
-      .catch(() => {});
+    spawn('removing clones', async () => {
+      await this.#swept;
+      await this.#parts.workspaces.clean();
+      await this.#prune();
+    });
   }
 
   aptitude(repository: Repository): Aptitude {
@@ -160,7 +169,7 @@ export class Runner implements AgentRunner {
     for (const { job } of this.#jobs.values()) job.stop('superseded');
     await Promise.allSettled(this.#reviews.keys());
     await Promise.all([...this.#jobs.values()].map(({ ended }) => ended));
-    await this.#swept.catch(() => {});
+    await this.#sweeping?.catch(() => {});
     await this.#parts.warm.close();
   }
 
@@ -181,8 +190,8 @@ export class Runner implements AgentRunner {
     await this.#parts.workspaces.sweep();
     await this.#prune();
     // No job has to wait for this.
-    void this.#parts.warm.prune();
-    void this.#parts.mirrors.prune().catch(() => {});
+    spawn('removing old setups', () => this.#parts.warm.prune());
+    spawn('removing old mirrors', () => this.#parts.mirrors.prune());
   }
 
   /** Removes old logs, at most once an hour. A peer may run for months, so its start is not enough. */

@@ -1,10 +1,12 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitError } from '../../../src/git/git.ts';
+import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
 import { branchOf } from '../../../src/protocol/record.ts';
 import { git } from '../../support/repository.ts';
+import { waitFor } from '../../support/wait.ts';
 import { usePc, validMs, writes } from '../pc.ts';
 import { jobFor, person, Reports, thisHost } from '../support.ts';
 
@@ -12,6 +14,16 @@ const pc = usePc();
 const network = new GitError('network', 'git push: fatal: the network is down', '', 128);
 
 describe('a job', () => {
+  test('runs although the sweep at the start has failed', async () => {
+    const sweep = vi.spyOn(Workspaces.prototype, 'sweep').mockRejectedValueOnce(new Error('EIO'));
+    onTestFinished(() => sweep.mockRestore());
+    const agents = pc.runner(writes);
+    await waitFor('the sweep to fail', () => sweep.mock.settledResults[0]?.type === 'rejected');
+    const reports = new Reports();
+    agents.start(jobFor(pc.task()), reports.take);
+    await reports.wait('ready');
+  });
+
   test('goes from a task to a pushed branch', async () => {
     const seen = join(pc.folder, 'seen');
     const { agents, reports, job, said } = pc.start(`${writes}; until [ -e '${seen}' ]; do sleep 0.1; done`);
