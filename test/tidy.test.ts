@@ -145,6 +145,17 @@ const exportsByName: Rule = ({ code }) => [
   ...(/^\s*export\s+\*/m.test(code) ? ['is a barrel'] : []),
 ];
 
+/**
+ * A promise that nobody awaits ends the peer if it rejects: use `spawn` or `every` of `src/base/supervisor.ts`. Without
+ * types, this finds `void` as a statement, before a chain of promises, and before an async function of the same file.
+ */
+const supervised: Rule = ({ code }) =>
+  [...code.matchAll(/(\S*)\s+void (?:this\.)?(#?\w+)(.*)/g)].flatMap(([, before = '', name, rest = '']) => {
+    const isAsync = new RegExp(String.raw`async (?:function )?${name}\(|${name} = async `).test(code);
+    const isStatement = /(?:^|[;{})]|else)$/.test(before);
+    return isStatement || isAsync || /\.(?:then|catch|finally)\(/.test(rest) ? [`does not await ${name}`] : [];
+  });
+
 /** Finds import cycles. In a cycle, the first import decides which module is ready first. */
 function importCycles(sources: readonly Source[]): readonly string[] {
   const loads = new Map(
@@ -170,7 +181,10 @@ function crowdedFolders(sources: readonly Source[]): readonly string[] {
   return [...folders].filter(([, files]) => files.length > maxFiles).map(([folder]) => folder);
 }
 
-const rules = { pure, layered, libp2pOnlyInTheNetwork, short, timeless, exportsByName } satisfies Record<string, Rule>;
+const rules = { pure, layered, libp2pOnlyInTheNetwork, short, timeless, exportsByName, supervised } satisfies Record<
+  string,
+  Rule
+>;
 
 const violations = (rule: Rule, sources: readonly Source[]): readonly string[] =>
   sources.flatMap((source) => rule(source).map((what) => `${source.path} ${what}`));
@@ -210,6 +224,10 @@ describe('the source', () => {
 
   it(`has at most ${maxFiles} files per folder`, () => {
     expect(crowdedFolders(sources)).toEqual([]);
+  });
+
+  it('leaves no promise unsupervised', () => {
+    expect(violations(rules.supervised, sources)).toEqual([]);
   });
 
   it('has no default exports and no barrel files', () => {
@@ -269,6 +287,10 @@ describe('the rules', () => {
     ['timeless', 'test/a.test.ts', "it('works', () => {\n}, 120_000);"],
     ['timeless', 'test/a.test.ts', "it('works', { timeout: 60_000 }, () => {});"],
     ['timeless', 'test/a.test.ts', "it(\n  'works',\n  () => {},\n  900_000,\n);"],
+    ['supervised', 'src/cli/a.ts', 'a();\nvoid comments.report();'],
+    ['supervised', 'src/cli/a.ts', 'if (a) void this.#tell();'],
+    ['supervised', 'src/cli/a.ts', 'const save = async () => {};\nsetTimeout(() => void save());'],
+    ['supervised', 'src/cli/a.ts', 'on(() => void run().catch(log));'],
     ['exportsByName', 'src/cli/a.ts', 'export default 1;'],
     ['exportsByName', 'src/cli/a.ts', "export * from './b.ts';"],
   ])('%s reports %s with %s', (rule, path, text) => {
@@ -289,6 +311,7 @@ describe('the rules', () => {
       "import { b } from '../../peer/b.ts';\nimport { c } from '../../agents/c.ts';",
     ],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/identity.ts', "import { keys } from '@libp2p/crypto/keys';"],
+    ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['short', 'src/cli/a.ts', 'a\n'.repeat(maxLines)],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

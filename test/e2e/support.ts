@@ -27,12 +27,16 @@ export class Scene implements AsyncDisposable {
 
   /**
    * `agent` is what works on the issues: a command, which is to change a file, or other flags of `peer start`. `now` is
-   * GitHub's clock.
+   * GitHub's clock, and `tokens` are for peers that a test adds later.
    */
   static async start(
     starts: readonly PeerStart[],
     agent: string | readonly string[],
-    { now, ...repository }: Partial<FakeRepository> & Pick<FakeGitHubOptions, 'now'> = {},
+    {
+      now,
+      tokens = [],
+      ...repository
+    }: Partial<FakeRepository> & Partial<Pick<FakeGitHubOptions, 'now' | 'tokens'>> = {},
   ): Promise<Scene> {
     const mesh = Mesh.empty();
     mkdirSync(join(mesh.folder, 'server', 'acme'), { recursive: true });
@@ -46,7 +50,7 @@ export class Scene implements AsyncDisposable {
       repositories: [
         { id, owner: 'acme', name: 'widgets', gitDir: bare, issues, people: { 'mesh-bot': 'write' }, ...repository },
       ],
-      tokens: starts.map(({ name }) => tokenOf(name)),
+      tokens: [...starts.map(({ name }) => tokenOf(name)), ...tokens],
       ...(now !== undefined && { now }),
     });
     const scene = new Scene(mesh, github, bare);

@@ -27,7 +27,10 @@ export function runMembership({ seed }: RunOptions): RunResult {
   const log: string[] = [];
   const listOf = (name: string): readonly string[] => world.members(name).split(' ').slice(1);
   const check = (): void => {
-    for (const name of joined) oracle.shows(name, listOf(name));
+    for (const name of joined) {
+      oracle.shows(name, listOf(name));
+      for (const other of joined) if (world.hasMet(name, other)) oracle.met(name, other);
+    }
   };
   const remove = (on: string, name: string | null): void => {
     const key = Uint8Array.from({ length: 32 }, () => random.whole(0, 255));
@@ -38,9 +41,11 @@ export function runMembership({ seed }: RunOptions): RunResult {
         !(world.members(on).startsWith('00000000') && world.hasMet(on, name)))
     )
       return;
+    const wasOpen = world.members(on).startsWith('00000000');
     world.command(on, { type: 'remove-member', peer: name === null ? null : peerIdOf(name), key });
     world.runFor(10);
     oracle.removed(on, name, listOf(on));
+    if (wasOpen) oracle.closed(on, listOf(on));
     log.push(`${on} removes ${name ?? 'the codes'}: ${world.members(on)}`);
   };
   const join = (on: string, guest: string, isInvited: boolean): void => {

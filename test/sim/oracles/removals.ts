@@ -14,6 +14,7 @@ interface Removal {
  *   has heard of it. Only a removal by a suspect may be void: a PC that was removed before, or came in through one.
  * - After a removal, its author gains no member that no person has invited or seen named by `peer remove`, and none that
  *   only the removed PC has let in.
+ * - The PC that closes the mesh lists all that it has ever met.
  * - In the end, PCs that list each other as members have the same list and key.
  */
 export class LastingRemovals {
@@ -25,6 +26,7 @@ export class LastingRemovals {
   /** For each PC, the PCs on which a person has invited it or has seen it named. */
   readonly #vouchers = new Map<string, Set<string>>();
   readonly #lists = new Map<string, readonly string[]>();
+  readonly #met = new Map<string, Set<string>>();
 
   constructor(report: (text: string) => void) {
     this.#report = report;
@@ -39,6 +41,15 @@ export class LastingRemovals {
     if (this.#suspects.has(by)) this.#mayReturn.add(name);
     else this.#removals.push({ by, name, left, isUndone: false });
     this.#suspects.add(name);
+  }
+
+  met(pc: string, other: string): void {
+    this.#met.set(pc, (this.#met.get(pc) ?? new Set<string>()).add(other));
+  }
+
+  closed(by: string, list: readonly string[]): void {
+    for (const name of this.#met.get(by) ?? [])
+      if (!list.some((one) => one.slice(1) === name)) this.#report(`${by} has met ${name}, and shuts it out unasked`);
   }
 
   invited(by: string, name: string): void {

@@ -64,6 +64,7 @@ export const memberMutants: readonly Mutant[] = [
     id: 'members-forgotten',
     mistake: 'Members: whom an idle peer has met is on its disk only after its next vote, so a crash can shut them out',
     breaks: ['I21'],
+    profile: 'members',
     edits: [
       {
         file: 'src/peer/core/mesh/known-peers.ts',
