@@ -16,7 +16,7 @@ import { Installer, type SetupStep, type Warm } from './setup/installer.ts';
 import { type Lent, lend, takeBack } from './setup/lend.ts';
 import type { WarmCache } from './setup/warm-cache.ts';
 import { canRun, type Deadline, type Failure, Shell, type ShellOptions } from './shell/shell.ts';
-import { givenPlan, type PlannedSuite, planFor, type TestPlan } from './testing/plan.ts';
+import { givenPlan, lostSuites, type PlannedSuite, planFor, type TestPlan } from './testing/plan.ts';
 import { type Toolchain, toolchainFor, withToolchain } from './toolchain.ts';
 import { Tree } from './tree.ts';
 
@@ -24,6 +24,8 @@ export interface CheckoutOptions extends ShellOptions {
   readonly repository: Repository;
   /** The tracked files of the clone. */
   readonly files: readonly IndexFile[];
+  /** Those without the change, if the clone contains a part of it already. */
+  readonly baseline?: readonly IndexFile[];
   /** The task's folder, relative to the clone. */
   readonly folder: string;
   readonly settings: ProjectSettings;
@@ -63,7 +65,12 @@ export class Checkout {
     this.#custom = custom;
     this.sandbox = withToolchain(options.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
-    this.#installer = new Installer({ shell: this.shell, custom, canRun: (one) => this.canRun(one) });
+    this.#installer = new Installer({
+      shell: this.shell,
+      custom,
+      baseline: Tree.of(tree.clone, options.baseline ?? options.files),
+      canRun: (one) => this.canRun(one),
+    });
   }
 
   /** Only reads the clone. */
@@ -115,7 +122,9 @@ export class Checkout {
     const { settings, folder } = this.#options;
     if (settings.verify === false) return null;
     const projects = tree === this.tree ? this.#projects : await findProjects(tree, folder);
-    return settings.verify === null ? planFor(projects, changed) : givenPlan(projects, settings.verify, folder);
+    if (settings.verify !== null) return givenPlan(projects, settings.verify, folder);
+    const plan = await planFor(projects, changed);
+    return { ...plan, suites: [...plan.suites, ...lostSuites(this.#projects, projects, changed, tree)] };
   }
 
   /** Runs every suite, also after one has failed: that one may fail without the change too. */
@@ -145,6 +154,15 @@ export class Checkout {
       results.push(resultOf(planned, failure));
     }
     return results;
+  }
+
+  /** Runs `action` while the setup's servers hold no ports. A sandbox has ports of its own. */
+  async withFreePorts<T>(action: () => Promise<T>, deadline: Deadline): Promise<T> {
+    if (this.shell.isConfined || !this.shell.hasServers) return action();
+    await this.shell.clear();
+    const result = await action();
+    await this.#installer.repeatCustom(deadline);
+    return result;
   }
 
   /** What may make tests fail here, although their output does not show it. */

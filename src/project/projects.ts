@@ -64,20 +64,25 @@ export function touchedBy(all: readonly Project[], changed: readonly string[]): 
   const untested: string[] = [];
   for (const path of changed) {
     const around = tested.filter(({ tree }) => isBelow(path, tree.folder));
-    const owners = tested.filter((project) => owns(project, path));
+    const owners = tested.filter((project) => owns(project, path, 'sources'));
+    const dependents = tested.filter((project) => owns(project, path, 'inputs'));
     const [byMake, others] = splitMake(around.length > 0 ? around : tested);
     const isSource = ecosystems.some(({ sources }) => sources.test(path));
-    const needsMake = isSource || others.length === 0;
-    for (const project of owners.length > 0 ? owners : [...others, ...(needsMake ? byMake : [])]) touched.add(project);
-    if (isSource && owners.length === 0 && byMake.length === 0 && !aside.test(path)) untested.push(path);
+    const specific = [...owners, ...dependents];
+    const needsMake = owners.length === 0 && (isSource || others.length === 0);
+    for (const project of [...(specific.length > 0 ? specific : others), ...(needsMake ? byMake : [])])
+      touched.add(project);
+    // An install may compile it, as an extension.
+    const isCovered = owners.length > 0 || byMake.length > 0 || dependents.some(({ install }) => install !== null);
+    if (isSource && !isCovered && !aside.test(path)) untested.push(path);
   }
   return { projects: all.filter((project) => touched.has(project)), untested };
 }
 
-function owns({ ecosystem, tree }: Project, path: string): boolean {
+function owns({ ecosystem, tree }: Project, path: string, as: 'sources' | 'inputs'): boolean {
   const isInside = isBelow(path, tree.folder);
   const inner = isInside ? posix.relative(tree.folder, path) : path;
-  return (isInside || ecosystem.runsAll === true) && (ecosystem.sources.test(inner) || ecosystem.inputs.test(inner));
+  return (isInside || ecosystem.runsAll === true) && ecosystem[as].test(inner);
 }
 
 const splitMake = (projects: readonly Project[]) =>

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
 import { readPlainFile } from '../base/files/plain-file.ts';
 import type { IndexFile } from '../git/commit/staging/index-files.ts';
 import { isInside } from '../git/folders.ts';
@@ -56,6 +57,13 @@ export class Tree {
     const file = join(this.clone, this.folder, path);
     if (!this.has(path) || !(await isInside(this.clone, file))) return '';
     return ((await readPlainFile(file, maxBytes)) ?? '').replace(/^\uFEFF/, '');
+  }
+
+  /** Empty for a malformed file. The tool that owns it reports what is wrong. */
+  async readToml(path: string): Promise<unknown> {
+    return this.read(path)
+      .then(parseToml)
+      .catch(() => ({}));
   }
 
   /** Whether one of the first 30 of these files contains the pattern. */

@@ -15,7 +15,7 @@ import { bound, type Mount, mountArgs, realOf, visibleFiles } from './files/visi
 import { innerFlags, innerShell, innerShellText, innerUserShell, loginMounts, usersText } from './inner-shell.ts';
 import { AllowList } from './network/allow-list.ts';
 import { type DeniedError, type Lookup, textOf } from './network/dial.ts';
-import { Gateway } from './network/gateway.ts';
+import { Gateway, type GatewayOptions } from './network/gateway.ts';
 import { NetworkNamespace } from './network/namespace.ts';
 import { buildToolVariables, proxyVariableNames, proxyVariables } from './network/proxy-variables.ts';
 import { registries } from './network/registries.ts';
@@ -42,7 +42,7 @@ interface Prepared {
   readonly mounts: readonly Mount[];
   readonly readable: readonly string[];
   readonly variables: Variables;
-  readonly allowHosts: readonly string[];
+  readonly allowing: GatewayOptions['allowing'];
 }
 
 /** Each command has its own namespaces, except for the network. It keeps its user's ids, and has no capabilities. */
@@ -85,7 +85,7 @@ export class Bubblewrap implements Sandbox {
     checkProgram(basename(program), program);
     this.#blocked.clear();
     const prepared = await this.#prepare(places);
-    const gateway = await this.#openGateway(prepared.allowHosts);
+    const gateway = await this.#openGateway(prepared.allowing);
     const { own, shared } = await proxiesFor(needs, gateway);
     const tools = await toolsOn(command.env.PATH ?? '', await realOf(personHome));
     // Skip paths inside the agent's own folders: they are already mounted, and the agent may have replaced them with
@@ -156,11 +156,12 @@ export class Bubblewrap implements Sandbox {
       toolchainsIn(await realOf(personHome), process.env),
     ]);
     await fillHome(homeIn(places), personHome, settings);
-    const allowHosts = [...registries, ...settings.hosts, ...this.#parts.allowHosts];
+    const allowing = (hosts: readonly string[]) =>
+      new AllowList([...registries, ...this.#parts.allowHosts, ...hosts], settings.hosts);
     const clone = this.pathOf(places.clone, places);
     const mounts: readonly Mount[] = [
       ...(await this.#commonMounts),
-      ...(await nameMounts(places.own, new AllowList(allowHosts))),
+      ...(await nameMounts(places.own, allowing([]))),
       { type: 'writable', path: '/tmp', source: tmp },
       { type: 'writable', path: clone, source: places.clone },
       // The peer names files by their paths on this PC. A link cannot be made twice, so it lies in an empty folder.
@@ -168,18 +169,18 @@ export class Bubblewrap implements Sandbox {
       { type: 'link', path: places.clone, target: clone },
     ];
     const variables = { ...settings.variables, ...toolchains.variables };
-    return { mounts, readable: toolchains.roots, variables, allowHosts };
+    return { mounts, readable: toolchains.roots, variables, allowing };
   }
 
   /** Opens a new one if the system has killed the last, for example for lack of memory. */
-  async #openGateway(allowHosts: readonly string[]): Promise<Gateway> {
+  async #openGateway(allowing: Prepared['allowing']): Promise<Gateway> {
     const last = await this.#gateway?.catch(() => null);
     if (last?.namespace.isOpen === true) return last;
     await last?.close();
     const { program: bubblewrap, lookup } = this.#parts;
     this.#gateway = Gateway.open({
       bubblewrap,
-      allowHosts,
+      allowing,
       lookup,
       onDenied: (what, denied) => this.#report(what, denied),
     });

@@ -87,6 +87,7 @@ export const samples: Readonly<Record<string, Sample>> = {
     files: {
       'go.mod': 'module example.test/count\ngo 1.19\n',
       'count.go': 'package count\nfunc Twice(n int) int { return n * 2 }\n',
+      'a_test.go': 'package count\nimport "testing"\nfunc TestNothing(t *testing.T) {}\n',
       'app/go.mod':
         'module example.test/app\ngo 1.19\nrequire example.test/count v0.0.0\nreplace example.test/count => ../\n',
       'app/a_test.go':
@@ -133,7 +134,7 @@ export const samples: Readonly<Record<string, Sample>> = {
     needs: ['bundle', 'rake'],
     source: 'lib/count.rb',
     files: {
-      Gemfile: '',
+      Gemfile: "gem 'rake'",
       Rakefile: "require 'rake/testtask'\nRake::TestTask.new { |t| t.pattern = 'test/*_test.rb' }",
       'lib/count.rb': 'def twice(n) = n * 2',
       'test/count_test.rb': "require 'count'\nabort 'not ok twice' if twice(3) != 6",

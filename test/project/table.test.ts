@@ -72,7 +72,6 @@ describe('the tests of a repository', () => {
     ['a damaged manifest', { 'package.json': '[' }],
     ['a project without Python tests', { 'pyproject.toml': '[', 'tests/a.txt': '' }],
     ['a makefile without the target', { Makefile: 'test := x\nall:\n\ttest -e x\n' }],
-    ['Go without test files', { 'go.mod': '' }],
     ['CMake without tests', { 'CMakeLists.txt': 'project(a)' }],
     ['a manifest among the fixtures', { 'test/fixtures/a/package.json': tested }],
   ])('are not found with %s', async (_, files) => {
@@ -114,6 +113,16 @@ describe('a change runs', () => {
     expect(untested).toEqual(['a.rb']);
   });
 
+  test('the Makefile for C, although Python may compile such files too', async () => {
+    const files = { 'tests/test_a.py': 'def test_a(): pass', Makefile: 'test:\n' };
+    expect(await commands(files, 'src/a.c')).toEqual(['pytest', 'make test']);
+  });
+
+  test('a crate that its workspace excludes', async () => {
+    const files = { 'Cargo.toml': '[workspace]\nexclude = ["tool"]', 'tool/Cargo.toml': '' };
+    expect(await commands(files, 'tool/a.rs')).toContain('tool: cargo test --workspace');
+  });
+
   test('all modules of Go', async () => {
     const files = { 'go.mod': '', 'a_test.go': '', 'exp/go.mod': '', 'exp/b_test.go': '' };
     expect(await commands(files, 'a.go')).toEqual(['go test ./...', 'exp: go test ./...']);
@@ -131,6 +140,14 @@ describe('a change runs', () => {
       'packages/app: pnpm test',
     ]);
     expect(await commands(files, 'tsconfig.json')).toHaveLength(3);
+  });
+
+  test('the members too if only the root’s runner is recursive', async () => {
+    const root = manifest({ test: 'mocha --recursive' }, { workspaces: ['packages/*'] });
+    expect(await commands({ ...members, 'package.json': root }, 'packages/other/a.js')).toEqual([
+      'npm test',
+      'packages/other: npm test',
+    ]);
   });
 
   test('only the root of a workspace if that runs its members', async () => {

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { readRegistrySettings } from '../../src/sandbox/files/registry-settings.ts';
+import { AllowList } from '../../src/sandbox/network/allow-list.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
@@ -59,4 +60,35 @@ it('pip does not fall back to PyPI for the packages of an index that needs a log
   const { files, variables } = await readRegistrySettings(folder.path, { PIP_EXTRA_INDEX_URL: withLogin });
   expect(files['.pip/pip.conf']).toBe(`[global]\nindex-url = ${url}\n`);
   expect(variables).toEqual({ PIP_INDEX_URL: url });
+});
+
+it.each([
+  'https://www.myget.org/F/acme/auth/SECRET1e-7b4d-4e8a-9c21-5d6f7a8b9c0d/npm/',
+  'https://npm.fury.io/SECRET-eFgH2iJkLmN3oP/acme/',
+  'https://dl.cloudsmith.io/SECRETGhIjKlMnOp/acme/r/npm/',
+])('the token in %s stays outside', async (registry) => {
+  const { variables } = await readRegistrySettings(folder.path, { npm_config_registry: registry });
+  expect(variables.npm_config_registry).toContain('/no-token/');
+});
+
+it('an index whose login is in .netrc is private too', async () => {
+  writeFileSync(join(folder.path, '.netrc'), 'machine repo.firm.test login ann password SECRET');
+  expect((await readRegistrySettings(folder.path, { PIP_EXTRA_INDEX_URL: url })).variables).toEqual({
+    PIP_INDEX_URL: url,
+  });
+});
+
+it('the mirror with which Maven blocks plain HTTP opens no port of this PC', async () => {
+  mkdirSync(join(folder.path, '.m2'));
+  writeFileSync(
+    join(folder.path, '.m2/settings.xml'),
+    '<mirrors><mirror><url>http://0.0.0.0/</url></mirror></mirrors>',
+  );
+  expect((await readRegistrySettings(folder.path, {})).hosts).toEqual([]);
+});
+
+it('a registry of the person is reached through their proxy, unless they have allowed it by its port', () => {
+  const [target, entry] = [{ host: 'repo.firm.test', port: 443 }, 'repo.firm.test:443'];
+  expect(new AllowList(['repo.firm.test'], [entry]).permit(target)).toBe('registry');
+  expect(new AllowList([entry], [entry]).permit(target)).toBe('named');
 });

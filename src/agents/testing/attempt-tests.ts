@@ -53,7 +53,7 @@ export class AttemptTests {
       places: workspace.places,
       files: await workspace.startFiles(context.signal),
     });
-    const checkout = await Checkout.open(options);
+    const checkout = await Checkout.open({ ...options, baseline: (await workspace.baseline(context.signal)).files });
     return new AttemptTests(context, checkout, await checkout.plan([`${options.folder}/`]));
   }
 
@@ -82,8 +82,9 @@ export class AttemptTests {
     if (!this.checkout.needsSetup) return;
     const space = new SpaceWatch(workspace.folder, freeBytes);
     const deadline = setupDeadline(task.body.limits, AbortSignal.any([signal, space.signal]));
-    // A pull request or an earlier attempt may have changed what the setup runs.
-    const isTrusted = task.body.source.type !== 'pull' && !workspace.isContinued;
+    // A pull request, an earlier attempt or the agent of the base may have changed what the setup runs.
+    const isTrusted =
+      task.body.source.type !== 'pull' && !workspace.isContinued && !workspace.base.branch.startsWith('peer/');
     try {
       const { lent, steps } = await workspace.prepare(() => this.checkout.setUp(isTrusted, deadline), signal);
       await workspace.noteSetUp(lent.files, signal);
@@ -104,9 +105,7 @@ export class AttemptTests {
     const tree = Tree.of(workspace.clone, await filesInTree(commit, { gitDir: workspace.publishDir, signal }));
     const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.baseline(signal)).files));
     const plan = await this.checkout.plan(paths, tree);
-    // Removing the tests is no way to pass them.
-    const hasLostTests = plan?.suites.length === 0 && this.#original !== null && this.#original.suites.length > 0;
-    return { commit, content: tree.hash(), paths, plan: hasLostTests ? this.#original : plan };
+    return { commit, content: tree.hash(), paths, plan };
   }
 
   /** If the work seems to need files that are not published, its tests must also pass without them. */
@@ -138,7 +137,10 @@ export class AttemptTests {
     const { commit } = await workspace.baseline(deadline.signal);
     const keyOf = (id: string): string => `${repositoryText(task.body.repository)} ${commit} ${task.body.path} ${id}`;
     const unknown = doubtful.map(({ id }) => id).filter((id) => baseResults.get(keyOf(id)) === undefined);
-    const found = unknown.length === 0 ? [] : await this.#testBase(paths, unknown, deadline);
+    const found =
+      unknown.length === 0
+        ? []
+        : await this.checkout.withFreePorts(() => this.#testBase(paths, unknown, deadline), deadline);
     // A base that had no time left has not failed.
     const hadTime = deadline.limits().wallMs > 1;
     const failures = new Map<string, Failure>();
@@ -158,8 +160,8 @@ export class AttemptTests {
 
   /** A task's own command is its goal, so it is expected to fail before the change. */
   #needsBase({ stage, code, obstacle }: Failure): boolean {
-    if (obstacle !== null) return stage !== 'install';
-    return this.#context.task.body.verify === null || code === notFound;
+    if (stage === 'install' && obstacle?.code === 'blocked-host') return false;
+    return this.#context.task.body.verify === null || obstacle !== null || code === notFound;
   }
 
   /** In a clone and a sandbox of its own, which the agent has never seen. */

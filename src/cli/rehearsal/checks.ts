@@ -14,7 +14,7 @@ export function conclusionsOf(
   const { lent, steps, results, suspect } = rehearsal;
   const all = [...steps, ...(results ?? [])];
   const failures = [...new Set(all.flatMap((one) => (one.type === 'failed' ? [one.failure] : [])))];
-  const obstacles = failures.map((failure) => obstacleOf(failure) ?? suspect);
+  const obstacles = failures.map((failure) => obstacleOf(failure) ?? failure.suspect ?? suspect);
   const causes = new Set(obstacles.flatMap((obstacle) => (obstacle === null ? [] : [causeText(obstacle)])));
   const hasNoTests = results !== null && failures.length === 0 && results.every(({ type }) => type === 'no-tests');
   const checks: readonly Check[] = [

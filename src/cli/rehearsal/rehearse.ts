@@ -87,7 +87,7 @@ function reporter({ err, isTerminal }: Context, checks: Check[]): (event: ShellE
       const took = `(${inWords(tookMs)})`;
       const isEmpty = stage === 'test' && failure?.code === noTestsCode;
       if (failure === null || isEmpty) checks.push({ name: stage, ...good(`${name} ${took}`) });
-      else if ('fallback' in event.command) checks.push({ name: stage, ...warning(`${name} ${failure.how} ${took}`) });
+      else if (stage === 'install') checks.push({ name: stage, ...warning(`${name} ${failure.how} ${took}`) });
       else checks.push({ name: stage, ...bad(`${name} ${failure.how} ${took}`) });
       if (failure?.tail && !isEmpty)
         err(

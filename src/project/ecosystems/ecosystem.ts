@@ -16,8 +16,8 @@ export interface Command {
 export interface Install extends Command {
   /** The folder that it fills, if that is in the project. */
   readonly result?: string;
-  /** What people do if it fails before any change, for example for an outdated lock file. */
-  readonly fallback?: Command;
+  /** What people try next if it fails before any change, for example for an outdated lock file. */
+  readonly fallbacks?: readonly Command[];
   /** Makes what depends on the sources again, after a result of an earlier commit was restored. */
   readonly refresh?: Command;
 }

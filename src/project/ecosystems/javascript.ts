@@ -68,7 +68,7 @@ async function installOf(root: Package): Promise<Install | null> {
   return {
     ...command(tree, isLocked ? strict : lenient),
     result: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',
-    ...(isLocked && { fallback: command(tree, lenient) }),
+    ...(isLocked && { fallbacks: [command(tree, lenient)] }),
     ...(refresh !== null && { refresh }),
   };
 }
@@ -83,7 +83,8 @@ const testScriptOf = ({ manifest: { scripts } }: Package): string | undefined =>
   );
 
 /** A script of the root that runs the members' own. */
-const recursive = /\b(?:turbo|lerna|nx|wireit|workspaces?)\b|\s(?:-r|--recursive|-ws|--filter|-F)\b/;
+const recursive =
+  /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b[^&;|]*\s(?:-r|--recursive|-ws|--filter|-F|(?:--)?workspaces)\b/;
 
 async function suitesOf(root: Package, changed: readonly string[] | null): Promise<readonly Suite[]> {
   const manager = managerOf(root);

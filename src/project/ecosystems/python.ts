@@ -1,4 +1,3 @@
-import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
 import { quoted } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
@@ -32,14 +31,8 @@ const pyprojectSchema = z.object({
 });
 type Pyproject = z.infer<typeof pyprojectSchema>;
 
-async function pyprojectIn(project: Tree): Promise<Pyproject> {
-  try {
-    return pyprojectSchema.parse(parseToml(await project.read('pyproject.toml')));
-  } catch {
-    // The installer reports what is wrong with the file.
-    return pyprojectSchema.parse({});
-  }
-}
+const pyprojectIn = async (project: Tree): Promise<Pyproject> =>
+  pyprojectSchema.safeParse(await project.readToml('pyproject.toml')).data ?? pyprojectSchema.parse({});
 
 /** The groups or extras for tests. Without one, the tests' needs are among those for development. */
 function forTests(names: readonly string[]): readonly string[] {
@@ -82,7 +75,7 @@ async function installOf(project: Tree): Promise<Install | null> {
     const options = [...extras.map((name) => ` --extra ${name}`), ...groups.map((name) => ` --group ${name}`)].join('');
     return {
       ...command(project, 'uv sync', `uv sync --locked${options}`),
-      fallback: command(project, 'uv sync --frozen', `uv sync --frozen${options}`),
+      fallbacks: [command(project, 'uv sync --frozen', `uv sync --frozen${options}`)],
     };
   }
   if (project.has('poetry.lock')) {
@@ -110,21 +103,29 @@ function pipInstall(
   itself: readonly string[],
   needsPytest: boolean,
 ): Install {
+  const pip = (name: string, all: readonly string[]): Command => {
+    const byUv = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${all.join(' ')};`;
+    const byPip = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${all.join(' ')};`;
+    return command(
+      project,
+      name,
+      `if command -v uv > /dev/null; then ${byUv} else ${byPip} fi || { rm -rf .venv; exit 1; }`,
+    );
+  };
   // Many applications have a pyproject.toml and cannot be installed as a package.
-  const into = (pip: string): string =>
-    [[...wanted, ...itself], ...(wanted.length > 0 && itself.length > 0 ? [wanted] : [])]
-      .map((all) => `${pip} ${all.join(' ')}`)
-      .join(' || ');
-  const byUv = `{ [ -d .venv ] || uv venv -q .venv; } && { ${into('uv pip install -q')}; }`;
-  const byPip = `{ [ -d .venv ] || python3 -m venv .venv; } && { ${into('.venv/bin/pip install -q --retries 1')}; }`;
-  const line = `if command -v uv > /dev/null; then ${byUv}; else ${byPip}; fi || { rm -rf .venv; exit 1; }`;
-  const installed = needsPytest ? 'pytest --version' : 'python3 --version';
+  const withoutItself =
+    wanted.length > 0 && itself.length > 0 ? [pip('pip install, without the project itself', wanted)] : [];
+  const installed = command(
+    project,
+    "this PC's own Python packages",
+    needsPytest ? 'pytest --version' : 'python3 --version',
+  );
   return {
-    ...command(project, 'pip install', line),
+    ...pip('pip install', [...wanted, ...itself]),
     program: 'uv',
     substitute: canInstall,
     result: '.venv',
-    fallback: { ...command(project, installed), name: "this PC's own Python packages" },
+    fallbacks: [...withoutItself, installed],
   };
 }
 

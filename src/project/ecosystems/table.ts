@@ -1,3 +1,5 @@
+import { posix } from 'node:path';
+import { z } from 'zod';
 import { quoted } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
 import { type Command, command, type Ecosystem } from './ecosystem.ts';
@@ -9,14 +11,21 @@ const never = /(?!)/;
 const always = async (): Promise<boolean> => true;
 const nothing = async (): Promise<null> => null;
 
+const cargoSchema = z.object({ workspace: z.object({ exclude: z.array(z.string()).catch([]) }) });
+const workspaceIn = async (project: Tree) =>
+  cargoSchema.safeParse(await project.readToml('Cargo.toml')).data?.workspace;
+
 const rust: Ecosystem = {
   name: 'Rust',
   marker: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,
-  isSeparate: async (inner, outer) =>
-    (await inner.contains(['Cargo.toml'], /^\[workspace[\].]/m)) ||
-    !(await outer.contains(['Cargo.toml'], /^\[workspace[\].]/m)),
+  isSeparate: async (inner, outer) => {
+    const workspace = await workspaceIn(outer);
+    const folder = `${posix.relative(outer.folder, inner.folder)}/`;
+    const isExcluded = workspace?.exclude.some((one) => folder.startsWith(posix.join(one, '/'))) ?? true;
+    return isExcluded || (await workspaceIn(inner)) !== undefined;
+  },
   // Compiling the dependencies is most of the work, and the next task gets the result.
   install: async (project) => ({ ...command(project, 'cargo test --workspace --no-run'), result: 'target' }),
   suites: async (project) => [
@@ -38,7 +47,13 @@ const go: Ecosystem = {
   // This fills the build cache too. Code that does not compile is for the tests to report.
   install: async (project) =>
     command(project, 'go mod download', 'go mod download && { go vet ./... > /dev/null 2>&1 || true; }'),
-  suites: async (project) => (project.matching(/_test\.go$/).length > 0 ? [command(project, 'go test ./...')] : []),
+  // Without test files, it still compiles the code.
+  suites: async (project) => [
+    {
+      ...command(project, 'go test ./...'),
+      ...(project.matching(/_test\.go$/).length === 0 && { noTests: '[ $code = 0 ]' }),
+    },
+  ],
 };
 
 /** Prefers the project's wrapper script, which brings the right version of the tool. */
@@ -105,8 +120,12 @@ const ruby: Ecosystem = {
   inputs: /(?:^|\/)Gemfile(?:\.lock)?$|\.gemspec$/,
   isSeparate: always,
   // Only root can write to the system's own gems.
-  install: async (project) =>
-    command(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
+  install: async (project) => ({
+    ...command(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
+    fallbacks: [
+      command(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
+    ],
+  }),
   suites: async (project) => {
     const hasSpecs = project.matching(/^spec\/.*_spec\.rb$/).length > 0;
     const hasTests = project.matching(/^test\/.*(?:_test\.rb|\btest_[^/]*\.rb)$/).length > 0;

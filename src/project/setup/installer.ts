@@ -28,6 +28,8 @@ export interface Warm {
 
 export interface InstallerOptions {
   readonly shell: Shell;
+  /** The tracked files without the change. */
+  readonly baseline: Tree;
   readonly canRun: (command: Command) => Promise<boolean>;
   /** A person's command that replaces the usual installs. False: none runs before the agent. */
   readonly custom: Command | false | null;
@@ -37,8 +39,8 @@ export interface InstallerOptions {
 interface State {
   readonly inputs: string;
   readonly failure: Failure | null;
-  /** The strict command failed before any change, so it cannot judge a change either. */
-  readonly isLenient: boolean;
+  /** How many fallbacks the install needs without any change. The commands before them cannot judge a change. */
+  readonly fallbacks: number;
 }
 
 const inputsOf = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem.inputs);
@@ -49,8 +51,6 @@ export class Installer {
   obstacle: Obstacle | null = null;
   readonly #options: InstallerOptions;
   readonly #states = new Map<string, State>();
-  /** The inputs of each project before the agent started. */
-  #original: ReadonlyMap<string, string> = new Map();
   /** The inputs of all projects when the custom command last ran. */
   #customInputs = '';
 
@@ -67,7 +67,6 @@ export class Installer {
     deadline: Deadline,
   ): Promise<readonly SetupStep[]> {
     const { custom, canRun } = this.#options;
-    this.#original = new Map(all.map((project) => [project.id, inputsOf(project)]));
     if (custom === false) return [];
     if (custom !== null) return [await this.#setUpCustom(custom, top, all, warm, deadline)];
     const steps: SetupStep[] = [];
@@ -91,12 +90,12 @@ export class Installer {
     if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
     await warm?.cache.restore(warm.repository, null, warm.folders);
     const failure = await this.#runCustom(command, all, deadline);
-    this.obstacle = failure?.obstacle ?? null;
+    this.obstacle = failure?.obstacle ?? failure?.suspect ?? null;
     if (failure !== null) return { type: 'failed', command, failure };
     if (warm?.mayKeep)
       await warm.cache.keep(
         warm.repository,
-        { key: null, sources: top.hash(), outputs: [], lenient: [] },
+        { key: null, sources: top.hash(), outputs: [], fallbacks: {} },
         warm.folders,
       );
     return { type: 'ran', command };
@@ -129,7 +128,7 @@ export class Installer {
         this.#states.set(project.id, {
           inputs: inputsOf(project),
           failure: null,
-          isLenient: restored.lenient.includes(project.id),
+          fallbacks: restored.fallbacks[project.id] ?? 0,
         });
         // The build before the tests repeats this, and reports a failure.
         if (install.refresh && restored.sources !== top.hash())
@@ -138,13 +137,13 @@ export class Installer {
         continue;
       }
       const failure = await this.#install(project, install, deadline);
-      const command = (this.#states.get(project.id)?.isLenient && install.fallback) || install;
+      const command = install.fallbacks?.[(this.#states.get(project.id)?.fallbacks ?? 0) - 1] ?? install;
       steps.push(failure === null ? { type: 'ran', command } : { type: 'failed', command: install, failure });
     }
     if (warm?.mayKeep && restored === null && steps.every(({ type }) => type === 'ran')) {
       const outputs = (await untrackedIn(top)).filter((path) => !before.includes(path));
-      const lenient = [...this.#states].flatMap(([id, { isLenient }]) => (isLenient ? [id] : []));
-      await warm.cache.keep(warm.repository, { key, sources: top.hash(), outputs, lenient }, warm.folders);
+      const fallbacks = Object.fromEntries([...this.#states].map(([id, state]) => [id, state.fallbacks]));
+      await warm.cache.keep(warm.repository, { key, sources: top.hash(), outputs, fallbacks }, warm.folders);
     }
     return steps;
   }
@@ -173,32 +172,40 @@ export class Installer {
     if (install === null || !(await canRun(install))) return null;
     const isCurrent = state?.inputs === inputsOf(project);
     if (isCurrent && state.failure === null) return null;
-    // The custom command or the agent has installed it in another way.
-    if (
-      hasResult(project) &&
-      (this.#isOriginal(project) ? isCurrent || state === undefined : Boolean(custom) && state === undefined)
-    )
-      return null;
+    // Only what a custom command has obviously left out is installed.
+    if (custom && state === undefined && (install.result === undefined || hasResult(project))) return null;
+    // The agent has found another way.
+    if (hasResult(project) && this.#isOriginal(project) && (isCurrent || state === undefined)) return null;
     if (isCurrent && state.failure?.obstacle) return state.failure;
     return this.#install(project, install, deadline);
   }
 
-  #isOriginal(project: Project): boolean {
-    return this.#original.get(project.id) === inputsOf(project);
+  #isOriginal({ ecosystem, tree }: Project): boolean {
+    return this.#options.baseline.below(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
   }
 
   async #install(project: Project, install: Install, deadline: Deadline): Promise<Failure | null> {
     const { shell } = this.#options;
-    let isLenient = this.#states.get(project.id)?.isLenient ?? false;
-    let failure = await shell.run('install', install, deadline);
-    // Only a failure that the change has caused must stand. A command that hangs would hang again.
-    if (failure !== null && failure.code !== null && install.fallback && (isLenient || this.#isOriginal(project))) {
-      const { obstacle } = failure;
-      isLenient = (await shell.run('install', install.fallback, deadline)) === null;
-      if (isLenient) [failure, this.obstacle] = [null, this.obstacle ?? obstacle];
+    const needed = this.#states.get(project.id)?.fallbacks ?? 0;
+    // A failure that the change has caused must stand.
+    const allowed = (install.fallbacks ?? []).slice(0, this.#isOriginal(project) ? undefined : needed);
+    const strict = await shell.run('install', install, deadline);
+    let state: State = { inputs: inputsOf(project), failure: strict, fallbacks: needed };
+    for (const [index, fallback] of allowed.entries()) {
+      // A command that hangs would hang again.
+      if (state.failure === null || state.failure.code === null) break;
+      if ((await shell.run('install', fallback, deadline)) !== null) continue;
+      this.obstacle ??= state.failure.obstacle ?? state.failure.suspect;
+      state = { ...state, failure: null, fallbacks: index + 1 };
     }
-    this.#states.set(project.id, { inputs: inputsOf(project), failure, isLenient });
-    return failure;
+    this.#states.set(project.id, state);
+    return state.failure;
+  }
+
+  /** Starts the custom command's servers again. */
+  async repeatCustom(deadline: Deadline): Promise<void> {
+    const { custom, shell } = this.#options;
+    if (custom) await shell.run('install', custom, deadline, true);
   }
 }
 

@@ -26,7 +26,7 @@ export async function lend(clone: string, wanted: Readonly<Record<string, string
     if (why !== null) missing.push({ path, why });
   }
   const patterns = files.map(({ path }) => `/${path.replaceAll(/[\\*?[\]!# ]/g, '\\$&')}\n`);
-  await appendFile(join(clone, '.git', 'info', 'exclude'), patterns.join(''));
+  if (patterns.length > 0) await appendFile(join(clone, '.git', 'info', 'exclude'), patterns.join(''));
   return { files, missing };
 }
 

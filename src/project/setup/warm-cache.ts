@@ -40,8 +40,8 @@ const entrySchema = z.object({
   sources: z.string(),
   /** What the setup has added to the clone. */
   outputs: z.array(z.string()),
-  /** The installs that needed their fallback. */
-  lenient: z.array(z.string()),
+  /** How many fallbacks each project has needed. */
+  fallbacks: z.record(z.string(), z.int()),
   bytes: z.number(),
 });
 export type WarmEntry = z.infer<typeof entrySchema>;

@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
+import { join } from 'node:path';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
 import { hiddenPathIn } from '../../sandbox/sharing.ts';
 
@@ -28,19 +30,18 @@ export class ObstacleFinder {
     if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < mostClues) this.#linesWithPaths.push(text);
   }
 
-  /**
-   * `args` are the sandbox's. `needsNetwork`: any blocked host counts, also one that the output does not name. Tests, in
-   * contrast, often ask for names that do not exist.
-   */
-  async find(args: readonly string[], needsNetwork: boolean): Promise<Obstacle | null> {
-    const [host] = [...this.#hosts, ...(needsNetwork ? this.#blockedHosts() : [])];
+  /** `args` are the sandbox's, and `ownHome` is what it shows in the place of the person's home. */
+  async find(args: readonly string[], ownHome: string): Promise<Obstacle | null> {
+    const [host] = this.#hosts;
     const listening = this.#ports.size === 0 ? [] : await listeningPorts();
     const port = [...this.#ports].find((one) => listening.includes(one));
     const path = await hiddenPathIn(this.#linesWithPaths, args);
+    // Compilers name files in their caches, which the person has too.
+    const isHidden = path !== null && !existsSync(join(ownHome, path.slice(this.#home.length)));
     const found: readonly (Obstacle | false)[] = [
       host !== undefined && { code: 'blocked-host', subject: host },
       port !== undefined && { code: 'local-service', subject: `localhost:${port}` },
-      path !== null && { code: 'hidden-path', subject: `~${path.slice(this.#home.length)}` },
+      isHidden && { code: 'hidden-path', subject: `~${path.slice(this.#home.length)}` },
     ];
     return (
       found.find((one): one is Obstacle => one !== false && Buffer.byteLength(one.subject) <= maxSubjectBytes) ?? null

@@ -5,14 +5,14 @@ import { delimiter, join } from 'node:path';
 import { printable } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
 import { removeLeftover } from '../../git/folders.ts';
-import type { Obstacle } from '../../protocol/causes.ts';
+import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
 import { inWords, type LimitedExit, runLimited, type TimeLimits } from '../../sandbox/limits/limited.ts';
 import { agentEnvironment } from '../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { programIn } from '../../sandbox/processes/search-path.ts';
 import { suspend } from '../../sandbox/processes/still.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
-import { noSandbox, type Places, type Sandbox } from '../../sandbox/sandbox.ts';
+import { homeIn, noSandbox, type Places, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Command } from '../ecosystems/ecosystem.ts';
 import { FailureCollector, type Failures } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
@@ -20,6 +20,9 @@ import { Tail } from './tail.ts';
 
 /** In characters: enough to see what fails, and short enough for an agent's context. */
 const tailLength = 8 * 1024;
+
+/** Python takes its cached bytecode for current if a file keeps its size and is changed within the same second. */
+const noBytecode = { PYTHONDONTWRITEBYTECODE: '1' };
 
 export type Stage = 'install' | 'build' | 'test';
 
@@ -32,7 +35,10 @@ export interface Failure {
   readonly code: number | null;
   readonly tail: string;
   readonly failures: Failures;
+  /** What the sandbox has denied, if the output names it. */
   readonly obstacle: Obstacle | null;
+  /** A host that an install has asked for in vain. It may only have been for statistics. */
+  readonly suspect: Obstacle | null;
 }
 
 export type ShellEvent = { readonly stage: Stage; readonly command: Command } & (
@@ -86,6 +92,10 @@ export class Shell {
     this.#options = options;
   }
 
+  get hasServers(): boolean {
+    return this.#servers !== null;
+  }
+
   get isConfined(): boolean {
     return this.#options.sandbox.name !== noSandbox.name;
   }
@@ -107,7 +117,7 @@ export class Shell {
         args: ['-c', `PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
         cwd: join(places.clone, command.folder),
         // Without CI, some programs ask questions or wait for changes instead of ending.
-        env: { ...agentEnvironment(this.#tmp ?? '/tmp'), CI: 'true' },
+        env: { ...agentEnvironment(this.#tmp ?? '/tmp'), CI: 'true', ...noBytecode },
         mark,
         stdin: '/dev/null',
         mayLeaveServers,
@@ -129,6 +139,8 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers = { tree: new ProcessTree(mark), resume: () => {} };
     if (exit.type === 'interrupted') throw signal.reason;
+    const blocked =
+      stage === 'install' ? sandbox.blockedHosts().find((host) => host.length <= maxSubjectBytes) : undefined;
     const failed = howItFailed(exit, limits);
     const failure: Failure | null =
       failed === null
@@ -140,7 +152,8 @@ export class Shell {
             code: exit.type === 'exited' ? exit.code : null,
             tail: tail.text,
             failures: failures.end(),
-            obstacle: this.isConfined ? await obstacles.find(confined.args, stage === 'install') : null,
+            obstacle: this.isConfined ? await obstacles.find(confined.args, homeIn(places)) : null,
+            suspect: blocked === undefined ? null : { code: 'blocked-host', subject: blocked },
           };
     onEvent({ type: 'ended', stage, command, tookMs: performance.now() - startedAt, failure, hasLeftServers });
     return failure;

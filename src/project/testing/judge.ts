@@ -44,7 +44,7 @@ export function judge({ plan, results, base, suspect }: Evidence): Verdict {
   if (first === undefined)
     return { type: 'not-run', reason: 'no test command was given, and none was found in the repository', suites };
   if (first.verdict.type !== 'passed') return { ...first.verdict, suites };
-  const [path] = plan.untested;
+  const [path] = [...plan.untested, ...untestedSources(results)];
   if (path !== undefined)
     return {
       type: 'not-run',
@@ -53,6 +53,12 @@ export function judge({ plan, results, base, suspect }: Evidence): Verdict {
     };
   return { type: 'passed', command: judged.length === 1 ? first.report.name : null, suites };
 }
+
+/** The changed sources of projects that have turned out to have no tests. */
+const untestedSources = (results: readonly SuiteResult[]): readonly string[] =>
+  results.flatMap(({ project, source }) =>
+    source !== undefined && results.every((one) => one.project !== project || one.type === 'no-tests') ? [source] : [],
+  );
 
 function judgeSuite(result: SuiteResult, base: Failure | undefined, suspect: Obstacle | null): Judged {
   const { name, folder } = result.suite;
@@ -71,13 +77,13 @@ function judgeSuite(result: SuiteResult, base: Failure | undefined, suspect: Obs
     as('obstructed', { type: 'not-run', reason: null, obstacle, tail });
   const failed = { type: 'failed', command, how, tail } as const;
   // The change may rightly need a dependency from a blocked host.
-  if (stage === 'install' && failure.obstacle !== null) return obstructed(failure.obstacle);
+  if (stage === 'install' && failure.obstacle?.code === 'blocked-host') return obstructed(failure.obstacle);
   if (base === undefined || stages.indexOf(stage) < stages.indexOf(base.stage)) return as('failed', failed);
   const compared =
     stage === base.stage ? compareFailures(failure.failures, base.failures) : ({ type: 'unclear' } as const);
   if (compared.type === 'worse') return as('failed', { ...failed, added: compared.added });
   const isNotFound = failure.code === notFound && base.code === notFound;
-  const obstacle = failure.obstacle ?? base.obstacle ?? (isNotFound ? lacksProgram : suspect);
+  const obstacle = failure.obstacle ?? base.obstacle ?? base.suspect ?? (isNotFound ? lacksProgram : suspect);
   if (obstacle !== null) return obstructed(obstacle);
   const onBase = compared.type === 'same' ? 'fails-on-base' : 'not-comparable';
   return as(onBase, { ...failed, onBase });

@@ -1,7 +1,7 @@
 import { command, type Suite } from '../ecosystems/ecosystem.ts';
 import { make } from '../ecosystems/table.ts';
 import { type Project, touchedBy } from '../projects.ts';
-import { isBelow } from '../tree.ts';
+import { isBelow, type Tree } from '../tree.ts';
 
 export interface PlannedSuite {
   /** The same in every commit. */
@@ -9,6 +9,8 @@ export interface PlannedSuite {
   readonly suite: Suite;
   /** Null for a person's command. */
   readonly project: Project | null;
+  /** A changed source file of its project. */
+  readonly source?: string | undefined;
 }
 
 /** The tests for a change. */
@@ -37,9 +39,10 @@ export async function planFor(projects: readonly Project[], changed: readonly st
     const inside = changed
       .filter((path) => isBelow(path, tree.folder))
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
+    const source = changed.find((path) => isBelow(path, tree.folder) && ecosystem.sources.test(path));
     for (const suite of await ecosystem.suites(tree, inside.length === 0 ? null : inside)) {
       // A row may use the Makefile as its runner.
-      if (!suites.has(idOf(suite))) suites.set(idOf(suite), { id: idOf(suite), suite, project });
+      if (!suites.has(idOf(suite))) suites.set(idOf(suite), { id: idOf(suite), suite, project, source });
     }
   }
   // A Makefile beside another project usually calls the same tests.
@@ -49,3 +52,20 @@ export async function planFor(projects: readonly Project[], changed: readonly st
 }
 
 const idOf = ({ folder, name }: Suite): string => `${folder} ${name}`;
+
+/** Suites that a change has removed from a folder that is still there. Removing tests is no way to pass them. */
+export function lostSuites(
+  before: readonly Project[],
+  after: readonly Project[],
+  changed: readonly string[],
+  tree: Tree,
+): readonly PlannedSuite[] {
+  return before.flatMap(({ ecosystem, suites }) => {
+    const left = after.filter((project) => project.ecosystem === ecosystem).flatMap((project) => project.suites);
+    const isLost = ({ folder }: Suite): boolean =>
+      !left.some((suite) => suite.folder === folder) &&
+      changed.some((path) => isBelow(path, folder)) &&
+      tree.below(folder).paths.length > 0;
+    return suites.filter(isLost).map((suite) => ({ id: idOf(suite), suite, project: null }));
+  });
+}

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parse as parseToml, stringify as tomlText } from 'smol-toml';
 import { parse as parseYaml, stringify as yamlText } from 'yaml';
 import { parseJson } from '../../base/parse-json.ts';
@@ -18,7 +18,7 @@ export interface RegistrySettings {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 /** Keeps only the listed settings, so that an unknown one can never leak a token. */
-type Filter = (text: string) => string;
+type Filter = (text: string, logins: readonly string[]) => string;
 
 const lines =
   (wanted: RegExp): Filter =>
@@ -67,15 +67,16 @@ const maven: Filter = (xml) => {
 const nuget: Filter = (xml) =>
   `<configuration>${elements(xml, 'packageSources', 'packageSourceMapping', 'disabledPackageSources').join('')}</configuration>\n`;
 
-/** A URL with a user name or a password. */
-const withLogin = /[a-z+]+:\/\/[^\s/]*@\S+/;
+/** The first of these URLs that needs a login: it has one, or `.netrc` has one for its host. */
+const privateIn = (urls: string, logins: readonly string[]): string | undefined =>
+  urls.match(address)?.find((url) => /:\/\/[^/]*@/.test(url) || logins.includes(URL.parse(url)?.hostname ?? ''));
 
 /** If an extra index refuses the login, pip installs the same name from PyPI. So a private index becomes the only one. */
-const pip: Filter = (text) => {
+const pip: Filter = (text, logins) => {
   const unfolded = text.replaceAll(/\r?\n[ \t]+(?=[a-z+]+:\/\/)/g, ' ');
-  const extra = withLogin.exec(lines(/^\s*extra[-_]index[-_]url\b/)(unfolded))?.[0];
+  const extra = privateIn(lines(/^\s*extra[-_]index[-_]url\b/)(unfolded, logins), logins);
   if (extra !== undefined) return `[global]\nindex-url = ${extra}\n`;
-  return lines(/^\s*(?:\[|(?:extra[-_])?index[-_]url\b|trusted[-_]host\b)/)(unfolded);
+  return lines(/^\s*(?:\[|(?:extra[-_])?index[-_]url\b|trusted[-_]host\b)/)(unfolded, logins);
 };
 
 const npm = lines(/^\s*(?:@[^\s:]+:)?registry\s*=/);
@@ -116,20 +117,22 @@ const registryVariable = new RegExp(
 
 export async function readRegistrySettings(home: string, env: Environment): Promise<RegistrySettings> {
   const moved: Environment = { '.npmrc': env.NPM_CONFIG_USERCONFIG ?? env.npm_config_userconfig };
+  const netrc = await readFile(join(home, '.netrc'), 'utf8').catch(() => '');
+  const logins = netrc.match(/(?<=\bmachine\s)\S+/g) ?? [];
   const files: Record<string, string> = {};
   for (const [path, filter] of Object.entries(filters)) {
     // A tool refuses a malformed file outside of the sandbox too.
     const text = await readFile(resolve(home, moved[path] ?? path), 'utf8')
-      .then(filter)
+      .then((read) => filter(read, logins))
       .catch(() => null);
     if (text !== null) files[path] = withoutTokens(text);
   }
-  const variables = registryVariables(env);
+  const variables = registryVariables(env, logins);
   return { files, variables, hosts: hostsIn([...Object.values(files), ...Object.values(variables)].join('\n')) };
 }
 
-function registryVariables(env: Environment): Readonly<Record<string, string>> {
-  const extra = withLogin.exec(env.PIP_EXTRA_INDEX_URL ?? '')?.[0];
+function registryVariables(env: Environment, logins: readonly string[]): Readonly<Record<string, string>> {
+  const extra = privateIn(env.PIP_EXTRA_INDEX_URL ?? '', logins);
   const given = extra === undefined ? env : { ...env, PIP_INDEX_URL: extra, PIP_EXTRA_INDEX_URL: undefined };
   return Object.fromEntries(
     Object.entries(given).flatMap(([name, value]) =>
@@ -139,17 +142,26 @@ function registryVariables(env: Environment): Readonly<Record<string, string>> {
 }
 
 const address = /https?:\/\/[^\s"'<>,|]+/g;
-/** Some registries take the token as a part of the path. */
-const tokenInPath = /(?<=[^/]\/)(?=[^/]*\d)[\w-]*[A-Za-z0-9]{16}[\w-]*(?=\/|$)/g;
+/** Some registries take the token as a part of the path: it looks like a key, or stands where they are known to put it. */
+const tokensInPath = [
+  /(?<=[^/]\/)(?=[^/]*\d)[\w-]*[A-Za-z0-9]{16}[\w-]*(?=\/|$)/g,
+  /(?<=\/(?:auth|t)\/)[^/]{12,}/g,
+  /(?<=\.(?:fury|cloudsmith)\.io\/)[^/]{16,}/g,
+];
 
 const withoutTokens = (text: string): string =>
   text
     .replaceAll(/(?<=:\/\/)[^\s/]*@/g, '')
-    .replaceAll(address, (url) => url.replace(/\?.*/, '').replaceAll(tokenInPath, 'no-token'));
+    .replaceAll(address, (url) =>
+      tokensInPath.reduce((rest, token) => rest.replaceAll(token, 'no-token'), url.replace(/\?.*/, '')),
+    );
 
 /** With its port, an entry may also be on the person's own network. */
 function hostsIn(text: string): readonly string[] {
-  const urls = (text.match(address) ?? []).flatMap((one) => URL.parse(one) ?? []);
+  const urls = (text.match(address) ?? [])
+    .flatMap((one) => URL.parse(one) ?? [])
+    // Maven's default settings block plain HTTP with a mirror at this address, which leads to this PC.
+    .filter(({ hostname }) => hostname !== '0.0.0.0');
   return [
     ...new Set(urls.map(({ hostname, port, protocol }) => `${hostname}:${port || (protocol === 'http:' ? 80 : 443)}`)),
   ];

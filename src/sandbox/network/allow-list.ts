@@ -8,9 +8,9 @@ export interface Target {
 
 /**
  * `named`: a person or an executor named this exact machine, so it may be anywhere. `public`: allowed only if it is on
- * the public internet.
+ * the public internet. `registry`: one of the person's own, which may be anywhere, also behind their proxy.
  */
-export type Permit = 'named' | 'public';
+export type Permit = 'named' | 'public' | 'registry';
 
 interface Entry {
   readonly host: string;
@@ -29,14 +29,18 @@ export const usualPorts: readonly number[] = [80, 443];
 export class AllowList {
   readonly #entries: readonly Entry[];
 
-  constructor(entries: readonly string[]) {
-    this.#entries = entries.flatMap((text) => entryOf(text) ?? []);
+  readonly #registries: readonly Entry[];
+
+  constructor(entries: readonly string[], ownRegistries: readonly string[] = []) {
+    this.#registries = ownRegistries.flatMap((text) => entryOf(text) ?? []);
+    this.#entries = [...entries.flatMap((text) => entryOf(text) ?? []), ...this.#registries];
   }
 
   permit({ host, port }: Target): Permit | null {
     const found = this.#entries.filter((entry) => fitsHost(entry, host) && portsOf(entry).includes(port));
-    if (found.length === 0) return null;
-    return found.some(namesOneMachine) ? 'named' : 'public';
+    const named = found.filter(namesOneMachine);
+    if (named.length === 0) return found.length === 0 ? null : 'public';
+    return !isLoopback(host) && named.every((entry) => this.#registries.includes(entry)) ? 'registry' : 'named';
   }
 
   /** The ports that are allowed on a host. */

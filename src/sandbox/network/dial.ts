@@ -48,6 +48,7 @@ export const dialer =
     const upstream = getProxyForUrl(`${target.port === 80 ? 'http' : 'https'}://${textOf(target)}`);
     // If this network has a proxy, the proxy resolves names.
     if (upstream !== '' && isIP(target.host) === 0) return throughProxy(new URL(upstream), target);
+    if (permit === 'registry') return connected(target, await lookup(target.host));
     const found = (await lookup(target.host)).filter(({ address }) => isPublic(address));
     if (found.length === 0) throw new DeniedError('its address is one of this PC or its network', textOf(target));
     return connected(target, found);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isIP, type Server, type Socket } from 'node:net';
-import { AllowList, isLoopback, type Target, usualPorts } from './allow-list.ts';
+import { type AllowList, isLoopback, type Target, usualPorts } from './allow-list.ts';
 import { DeniedError, type Dial, dialer, type Lookup, textOf } from './dial.ts';
 import { NetworkNamespace } from './namespace.ts';
 import { ForwardProxy, join } from './proxy.ts';
@@ -8,8 +8,8 @@ import { serveDns } from './resolver.ts';
 
 export interface GatewayOptions {
   readonly bubblewrap: string;
-  /** What every command may reach. */
-  readonly allowHosts: readonly string[];
+  /** What every command may reach, and these hosts. */
+  readonly allowing: (hosts: readonly string[]) => AllowList;
   readonly lookup: Lookup;
   readonly onDenied: (what: string, denied: DeniedError) => void;
 }
@@ -45,7 +45,7 @@ export class Gateway {
   private constructor(namespace: NetworkNamespace, options: GatewayOptions) {
     this.namespace = namespace;
     this.#options = options;
-    this.#allowed = new AllowList(options.allowHosts);
+    this.#allowed = options.allowing([]);
   }
 
   /** @throws SandboxError */
@@ -60,7 +60,7 @@ export class Gateway {
    * programs need one on this system.
    */
   async allow(hosts: readonly string[]): Promise<string | null> {
-    this.#allowed = new AllowList([...this.#options.allowHosts, ...hosts]);
+    this.#allowed = this.#options.allowing(hosts);
     this.#login = null;
     await Promise.all(this.#allowed.withoutLookup().map((target) => this.#offer(target)));
     return this.#isTransparent ? null : `http://127.0.0.1:${await this.#serveProxy()}`;
@@ -70,7 +70,7 @@ export class Gateway {
   async allowWithPassword(hosts: readonly string[]): Promise<string> {
     const user = `agent:${randomBytes(16).toString('hex')}`;
     const authorization = `Basic ${Buffer.from(user).toString('base64')}`;
-    this.#login = { authorization, allowed: new AllowList([...this.#options.allowHosts, ...hosts]) };
+    this.#login = { authorization, allowed: this.#options.allowing(hosts) };
     return `http://${user}@127.0.0.1:${await this.#serveProxy()}`;
   }
 

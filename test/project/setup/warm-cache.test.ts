@@ -11,7 +11,7 @@ const folder = useFolder();
 const widgets: Repository = { type: 'github', owner: 'acme', name: 'widgets' };
 const gears: Repository = { type: 'github', owner: 'acme', name: 'gears' };
 const gib = 1024 ** 3;
-const entry = { key: 'one', sources: 'a', outputs: [] as string[], lenient: [] };
+const entry = { key: 'one', sources: 'a', outputs: [] as string[], fallbacks: {} };
 
 let cache: WarmCache;
 beforeEach(() => {

@@ -90,6 +90,13 @@ describe('a broken change', () => {
     });
   });
 
+  test('is not verified by the remaining suites if it removes its own', async () => {
+    const tested = JSON.stringify({ scripts: { test: 'true' } });
+    pc.personPushes({ 'package.json': tested, 'web/package.json': tested });
+    const { published } = start({ executor: does('echo {} > web/package.json'), settings: { maxFixes: 0 } });
+    expect(await published()).toMatchObject({ verified: false });
+  });
+
   test('is not verified by the tests of another language', async () => {
     pc.personPushes({ 'package.json': JSON.stringify({ scripts: { test: 'true' } }) });
     expect(await start({ executor: does('echo "syntax error" > count.rb') }).published()).not.toHaveProperty(
