@@ -108,9 +108,13 @@ export async function exportConversation(
   });
   const copy = join(sessionDir, basename(folder), path);
   await mkdir(dirname(copy), { recursive: true });
-  await writeFile(copy, lines.join(''));
+  await writeFile(copy, withoutProvider(lines.join('')));
   if (executor === 'claude-code') await writeFile(join(sessionDir, 'id'), `${id}\n`);
 }
+
+/** Codex continues a conversation only with the provider that it names, and the person and the mesh have different ones. */
+const withoutProvider = (transcript: string): string =>
+  transcript.replaceAll(/"model_provider(?:_id)?":"[^"\\]*",|,"model_provider(?:_id)?":"[^"\\]*"/g, '');
 
 /** The files of a checkpoint's session. */
 export interface SavedSession {
@@ -146,7 +150,7 @@ export async function importConversation(
   const target = join(folder, agent.pathFor(path.replace(saved, id), place.cwd));
   if (!known.some((one) => one.id === id)) {
     await mkdir(dirname(target), { recursive: true, mode: 0o700 });
-    await writeFile(target, text.replaceAll(saved, id), { flag: 'wx', mode: 0o600 });
+    await writeFile(target, withoutProvider(text).replaceAll(saved, id), { flag: 'wx', mode: 0o600 });
   }
   return `${agent.resume} ${id}`;
 }
