@@ -44,7 +44,8 @@ const agents: Readonly<Record<string, Agent>> = {
     pattern: new RegExp(`^\\d{4}/\\d\\d/\\d\\d/rollout-[\\dT-]{19}-${uuid}\\.jsonl$`),
     variable: 'CODEX_THREAD_ID',
     pathFor: (path) => path,
-    resume: 'codex resume',
+    // Without the flag, Codex goes back to the folder in which the conversation began.
+    resume: 'codex --cd . resume',
   },
 };
 
