@@ -42,7 +42,9 @@ test("a person's Claude Code loads the skill and hands its own conversation over
   api.script = (call) => {
     const said = JSON.stringify(call.messages);
     if (!said.includes('hands it over to you')) return own(call);
-    return turn([says(said.includes('The answer is: Use the new client.') ? 'It uses the new client.' : 'QUESTION: Which client?')]);
+    return turn([
+      says(said.includes('The answer is: Use the new client.') ? 'It uses the new client.' : 'QUESTION: Which client?'),
+    ]);
   };
   await run(claudePath, ['-p', 'Hand this over.', '--permission-mode', 'acceptEdits', '--allowedTools', 'Bash,Skill']);
   expect(JSON.stringify(api.calls.map(({ messages }) => messages))).toMatch(/Split a large job.*you can close this PC/);
