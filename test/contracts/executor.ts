@@ -183,7 +183,8 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
       const outcome = await inVirtualTime(async (pass) => {
         const run = bench.run(world.executor('fallsSilent'), { limits: { idleMs: 60_000 } });
         await waitFor('its work', () => bench.read('b.txt') === 'b\n', bench.progress);
-        pass(60_000);
+        // What an agent writes only to its session is seen up to a second later.
+        pass(62_000);
         return run;
       });
       expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringContaining('after 60 s without output') });
