@@ -90,7 +90,8 @@ describe.each(['opencode', 'copilot'] as const)('%s', (name) => {
     expect(task.attempts).toMatchObject([{ outcome: 'quota', reason: expect.stringContaining('login') }]);
   });
 
-  test('continues its session on another PC if its own is killed', async () => {
+  // Copilot continues its session too, but this API then refuses the thinking in it, and the work begins a new one.
+  test.runIf(name === 'opencode')('continues its session on another PC if its own is killed', async () => {
     await using api = await messagesApi.start(
       conversation([
         turn([says('Half of it first.'), bash('echo half > half.txt')]),

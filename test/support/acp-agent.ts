@@ -38,6 +38,7 @@ async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopR
       await promisify(execFile)('sh', ['-c', title]);
     await tell({ sessionUpdate: 'tool_call_update', toolCallId: title, status: 'completed' });
   };
+  if (isLoaded && text === 'refused') return say('Error: 400 the history is odd').then(() => 'end_turn');
   switch (behaviour) {
     case 'fails':
       throw new acp.RequestError(-32_603, text || 'it went wrong');

@@ -50,9 +50,9 @@ test('a run costs what its session has cost since the last one, and is stopped a
   expect(outcome).toEqual({ type: 'failed', reason: 'the budget of $1.50 is spent ($2.00)' });
 });
 
-test('a session that the agent cannot load begins anew', async () => {
+test.each(['forgetful', 'refused'])('a session that cannot go on (%s) begins anew', async (why) => {
   await bench.run(agent('finishes'));
-  expect(await bench.run(agent('finishes', 'forgetful'), { followUp: 'Go on.' })).toMatchObject({ type: 'finished' });
+  expect(await bench.run(agent('finishes', why), { followUp: 'Go on.' })).toMatchObject({ type: 'finished' });
 });
 
 test('what people say is passed on once the running tool has ended', async () => {

@@ -26,6 +26,7 @@ export class Conversation {
   #words: { readonly key: string; readonly text: string }[] = [];
   #isCancelled = false;
   #isStopped = false;
+  #hasWorked = false;
 
   constructor(stream: acp.Stream, parts: ConversationParts) {
     this.#parts = parts;
@@ -54,7 +55,10 @@ export class Conversation {
   /** Null if the agent's program has ended first. */
   async run(start: Start): Promise<RunOutcome | null> {
     try {
-      return (await this.#open(start.resumed)) ?? (await this.#talk(start));
+      const outcome = (await this.#open(start.resumed)) ?? (await this.#talk(start));
+      // The API may refuse the history of a session that comes from another PC, and would do so in every attempt.
+      const isRefused = outcome.type === 'failed' && start.resumed !== null && !this.#hasWorked && !this.#isStopped;
+      return isRefused ? { type: 'no-session' } : outcome;
     } catch (error) {
       if (this.#connection.signal.aborted) return null;
       if (!(error instanceof acp.RequestError)) throw error;
@@ -156,6 +160,7 @@ export class Conversation {
         for (const { key } of said) words?.heard(key);
         const { hasUsedTools, ...turn } = await this.#prompt([...texts, ...said.map((one) => one.text)]);
         isIdle &&= !hasUsedTools;
+        this.#hasWorked ||= hasUsedTools;
         // Words that come too late for this are passed on in another run.
         if (turn.stopReason !== 'cancelled' || this.#words.length === 0) return outcomeOfTurn({ ...turn, isIdle });
       }
