@@ -16,6 +16,14 @@ import {
 import { greatestNumber, Limits } from './values/limits.ts';
 import { Priorities, TriggerEvents } from './values/names.ts';
 import { isNewer, orNewer, wordOf } from './values/newer.ts';
+
+/** A record is limited in bytes, and a character takes up to three. */
+const textOfBytes = (most: number) =>
+  z
+    .string()
+    .max(most)
+    .refine((text) => utf8ToBytes(text).length <= most, `longer than ${most / 1024} KiB`);
+
 import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts';
 
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
@@ -111,7 +119,7 @@ const sources = z.discriminatedUnion('type', [
      */
     fork: forkSchema.optional(),
     /** The title and text of the task that opened it. Absent: somebody else did, or an older version asks. */
-    origin: z.string().max(Limits.origin).optional(),
+    origin: textOfBytes(Limits.origin).optional(),
   }),
 ]);
 export type Source = z.infer<typeof sources>;
@@ -138,10 +146,7 @@ function decodeSource(value: unknown): unknown {
 const draftShape = {
   key: taskKeySchema,
   title: z.string().min(1).max(Limits.title),
-  prompt: z
-    .string()
-    .max(Limits.prompt)
-    .refine((text) => utf8ToBytes(text).length <= Limits.prompt, 'longer than 64 KiB'),
+  prompt: textOfBytes(Limits.prompt),
   source: sourceSchema,
   repository: repositorySchema,
   /** The branch to start from. Null = the remote's default. */
@@ -167,7 +172,7 @@ const draftShape = {
      * The file of the submitter's own specialist, for PCs that lack it. Older versions ignore it here, but would refuse
      * so large a field at the top.
      */
-    specialist: z.object({ name: specialtySchema, file: z.string().max(Limits.specialist) }).optional(),
+    specialist: z.object({ name: specialtySchema, file: textOfBytes(Limits.specialist) }).optional(),
   }),
   /** What agents asked in earlier rounds, and what a person answered. Absent = nothing. */
   answers: z

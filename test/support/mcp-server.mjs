@@ -6,8 +6,16 @@ const text = `seen by ${process.argv[2]} with ${process.env.LOOK_TOKEN ?? 'no to
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, method, params } = JSON.parse(line);
   const result = {
-    initialize: { protocolVersion: params?.protocolVersion, capabilities: { tools: {} }, serverInfo: { name: 'look', version: '1' } },
-    'tools/list': { tools: [{ name: 'look', description: 'Looks.', inputSchema: { type: 'object' }, annotations: { readOnlyHint: true } }] },
+    initialize: {
+      protocolVersion: params?.protocolVersion,
+      capabilities: { tools: {} },
+      serverInfo: { name: 'look', version: '1' },
+    },
+    'tools/list': {
+      tools: [
+        { name: 'look', description: 'Looks.', inputSchema: { type: 'object' }, annotations: { readOnlyHint: true } },
+      ],
+    },
     'tools/call': { content: [{ type: 'text', text }] },
   }[method];
   const answer = result === undefined ? { error: { code: -32601, message: 'unknown method' } } : { result };

@@ -1,7 +1,7 @@
 import { readText } from '../../base/typed/text-file.ts';
 import type { Draft, Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { builtInSpecialists, ownSpecialists, repositorySpecialists } from './folder.ts';
+import { builtInSpecialists, largestFile, ownSpecialists, repositorySpecialists } from './folder.ts';
 import { chooseModel, type ModelSetting } from './model.ts';
 import { parseSpecialist } from './parse.ts';
 import {
@@ -94,7 +94,7 @@ export async function withOwnSpecialist(
 ): Promise<Draft['requires']> {
   const own = firstOf(requires.specialties, (await readCatalogue(home)).specialists);
   if (own?.origin !== 'home') return requires;
-  const { text: file } = await readText(own.path, { limit: 2 * Limits.specialist });
+  const { text: file } = await readText(own.path, { limit: largestFile });
   if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name: own.name, file } };
   note(`${own.path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
   return requires;

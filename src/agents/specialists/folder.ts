@@ -10,7 +10,7 @@ import { type NoSpecialist, type Parsed, parseSpecialist } from './parse.ts';
 import type { FiledSpecialist, Origin, SpecialistFolder, SpecialistProblem } from './specialist.ts';
 
 /** In bytes. A prompt may become a single command-line argument, which Linux limits to 128 KiB. */
-const largestFile = 64 * 1024;
+export const largestFile = 64 * 1024;
 const mostFiles = 1_000;
 /** All files and folders that are looked at. A link may lead to a whole disk. */
 const mostEntries = 10_000;

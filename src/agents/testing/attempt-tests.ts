@@ -180,8 +180,14 @@ export class AttemptTests {
         const suites = plan?.suites.filter(({ id }) => ids.includes(id)) ?? [];
         if (plan === null || suites.length === 0) return [];
         try {
-          await base.setUp(false, deadline);
+          const { steps } = await base.setUp(false, deadline);
           warm.refillLater(task.body.repository);
+          // A second install would fail like the first.
+          const failed = steps.filter((step) => step.type === 'failed');
+          const failure = failed.find(({ command }) =>
+            suites.every(({ project }) => project?.install === command),
+          )?.failure;
+          if (failure !== undefined) return suites.map((suite): SuiteResult => ({ ...suite, type: 'failed', failure }));
           return await base.test({ projects: plan.projects, suites }, deadline);
         } finally {
           await base.close();

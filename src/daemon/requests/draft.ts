@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { requiresByName, requiresOf } from '../../agents/intake/classify/requires.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Place, Sight } from '../../agents/intake/place.ts';
 import { originOf, parseIssue, parseRepository, settingFor } from '../../agents/intake/repository.ts';
-import { withOwnSpecialist } from '../../agents/specialists/catalogue.ts';
 import { printable } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
@@ -215,7 +216,7 @@ export async function draftOf({ env, note }: Origin, flags: TaskOptions, { label
     path: flags.path ?? null,
     verify: flags.verify ?? null,
     allowWorkflows: flags.allowWorkflows ?? settingFor(what.repository, config.allowWorkflows ?? {}) ?? false,
-    requires: await withOwnSpecialist(requires, locateHome(env).folder, (text) => note(() => text)),
+    requires: await withSpecialist(requires, locateHome(env).folder, (text) => note(() => text)),
     priority: flags.priority,
     limits: { wallMs: flags.timeout ?? defaultWallMs, idleMs: defaultIdleMs, budgetUsd: flags.budgetUsd ?? null },
   };
@@ -299,4 +300,11 @@ function titleOf(prompt: string): string {
     .replace(/^\s*(?:(?:#{1,6}|[-*+>•]|\d+[.)]|\[[ xX]\])\s+)*/, '')
     .replace(/^(\*\*|["'])((?:(?!\1).)+)\1\s*$/, '$2');
   return clip(words.trim(), titleLength) || 'untitled';
+}
+
+/** Most people have no specialist of their own, and the parser for one is slow to load. */
+async function withSpecialist(requires: Draft['requires'], home: string, note: (text: string) => void) {
+  if (!existsSync(join(home, 'agents'))) return requires;
+  const { withOwnSpecialist } = await import('../../agents/specialists/catalogue.ts');
+  return withOwnSpecialist(requires, home, note);
 }

@@ -139,13 +139,17 @@ async function usesPytest(project: Tree, tests: readonly string[]): Promise<bool
   );
 }
 
+/** Makefiles expect a virtual environment, which has `python`. Without one, Debian and macOS have only `python3`. */
+const withPython =
+  'command -v python > /dev/null || { bin=$(mktemp -d); ln -s "$(command -v python3)" "$bin/python"; PATH="$bin:$PATH"; }';
+
 /** The project's own runner, if pytest is not. */
 async function ownRunner(project: Tree, tests: readonly string[]): Promise<Command | null> {
   const [script] = project.matching(/^(?:tests\/)?runtests\.py$/);
   if (script !== undefined) return command(project, `python3 ${script}`);
   if (project.has('manage.py')) return command(project, 'python3 manage.py test');
   const byMake = await makeTest(project);
-  if (byMake?.name === 'make test') return byMake;
+  if (byMake?.name === 'make test') return { ...byMake, line: `${withPython}; make test` };
   if (!(await project.contains(tests, /\bunittest\b/))) return null;
   // Discovery enters only packages.
   const folder = ['tests', 'test'].find(
@@ -170,5 +174,5 @@ async function suiteOf(project: Tree): Promise<Suite | null> {
     };
   // If the package is not installed from this clone, the tests must not import another copy of it.
   const path = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
-  return { ...run, line: `PYTHONPATH="${path}" ${run.line}`, noTests };
+  return { ...run, line: `export PYTHONPATH="${path}"; ${run.line}`, noTests };
 }
