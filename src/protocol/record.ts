@@ -260,6 +260,9 @@ export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
   // A copy, because the encoder returns a part of a larger buffer, which would stay in memory for as long as the task.
   const bytes = new Uint8Array(toBytes(encodeDraft(body)));
+  // Only a specialist can make a record too large. The task works without it.
+  const { specialist, ...requires } = body.requires;
+  if (bytes.length > Limits.record && specialist !== undefined) return signTask({ ...body, requires }, sign);
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 

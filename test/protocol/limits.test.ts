@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../src/protocol/codec.ts';
 import { gossipSchema, type Message, messageSchema } from '../../src/protocol/messages.ts';
-import { taskBodySchema } from '../../src/protocol/record.ts';
+import { signTask, taskBodySchema } from '../../src/protocol/record.ts';
 import { toBytes } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { largest } from './largest.ts';
@@ -19,7 +19,8 @@ describe('data of the maximum size', () => {
     expect(toBytes(schema.parse(largest(schema))).length).toBeLessThanOrEqual(Limits.gossip);
   });
 
-  it('a task fits into its record', () => {
-    expect(toBytes(taskBodySchema.parse(largest(taskBodySchema))).length).toBeLessThanOrEqual(Limits.record);
+  it('a task fits into its record, if need be without its specialist', () => {
+    const { signed } = signTask(taskBodySchema.parse(largest(taskBodySchema)), () => new Uint8Array(64));
+    expect(signed.bytes.length).toBeLessThanOrEqual(Limits.record);
   });
 });

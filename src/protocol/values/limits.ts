@@ -11,8 +11,8 @@ export const Limits = {
   /** The text of an issue in a task record: title, body and comments. */
   prompt: 64 * 1024,
   /** The file of a specialist that travels with a task, and what a follow-up repeats of the first task. */
-  specialist: 12 * 1024,
-  origin: 12 * 1024,
+  specialist: 32 * 1024,
+  origin: 24 * 1024,
   record: 160 * 1024,
   /** One direct frame. It fits the largest summary. Gossipsub drops anything above 4 MiB. */
   frame: 3 * 1024 * 1024,

@@ -136,6 +136,6 @@ describe('a specialist of one’s own', () => {
 
   it('stays at home if it is too large for a task, and the person is told', async () => {
     const { said, specialist } = await onServer('word '.repeat(8_000));
-    expect([specialist.name, said]).toEqual(['general', [expect.stringContaining('larger than 12 KiB')]]);
+    expect([specialist.name, said]).toEqual(['general', [expect.stringContaining('larger than 32 KiB')]]);
   });
 });
