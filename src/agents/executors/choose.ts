@@ -126,7 +126,9 @@ async function chooseAgent(config: ExecutorConfig, all: readonly ExecutorName[])
       ANTHROPIC_AUTH_TOKEN: token,
     };
     const found = await chooseExecutor({ ...config, env: withPlan });
-    if ('executor' in found) return { ...found, env: withPlan };
+    // Without its server, a key of the person's settings.json would go to Anthropic.
+    if ('executor' in found && (!env.ANTHROPIC_BASE_URL || found.executor.isPrepaid === true))
+      return { ...found, env: withPlan };
   }
   const found = await chooseExecutor(config);
   return 'executor' in found ? { ...found, env } : found;

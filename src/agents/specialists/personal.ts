@@ -112,7 +112,9 @@ function serverOf(given: unknown, env: Env): McpServer | null {
     const passed = Object.fromEntries(server.env_vars.map((name) => [name, env[name] ?? '']));
     const own = { ...passed, ...allFilled(server.env) };
     secrets.learnVariables(own);
-    return { command: filled(server.command), args: server.args.map(filled), env: own };
+    const args = server.args.map(filled);
+    for (const arg of args) secrets.learnVariables({ MCP_ARGUMENT: arg.replace(/^--?[\w-]+=/, '') });
+    return { command: filled(server.command), args, env: own };
   }
   const token = env[server.bearer_token_env_var ?? ''];
   const headers = {
@@ -125,6 +127,7 @@ function serverOf(given: unknown, env: Env): McpServer | null {
       [name.replaceAll('-', '_').replace(/^authorization$/i, 'MCP_TOKEN')]: value.replace(/^\w+ /, ''),
     });
   const url = filled(server.url);
+  secrets.learnVariables({ MCP_URL: url });
   return URL.canParse(url) ? { type: server.type, url, headers } : null;
 }
 

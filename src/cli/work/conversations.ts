@@ -97,6 +97,9 @@ async function isHeldIn({ executor, folder, path }: Conversation, folders: reado
   return folders.some((cwd) => buffer.includes(`"cwd":${JSON.stringify(cwd)}`));
 }
 
+/** Every text counts, whatever its field is called: a tool's input may have a token in its `url`. */
+const hide = (_: string, value: unknown): unknown => (typeof value === 'string' ? secrets.hide(value) : value);
+
 /** Writes the conversation as its executor keeps it in `sessionDir`, with all secrets masked. */
 export async function exportConversation(
   { executor, id, folder, path }: Conversation,
@@ -105,7 +108,7 @@ export async function exportConversation(
   const lines = (await readFile(join(folder, path), 'utf8')).split('\n').flatMap((line) => {
     const entry = parseJson(line);
     // The agent may be writing its last line right now.
-    return entry === undefined ? [] : [`${JSON.stringify(secrets.hideIn(entry))}\n`];
+    return entry === undefined ? [] : [`${JSON.stringify(entry, hide)}\n`];
   });
   const copy = join(sessionDir, basename(folder), path);
   await mkdir(dirname(copy), { recursive: true });

@@ -42,7 +42,7 @@ export async function submitHere(
     session === null ? null : await findConversation(context, clone.root, session === true ? null : session);
   const { head, base, branch } = await startOf(context, clone, link, draft);
   const changes = await changesIn(clone);
-  for (const path of await secretFilesIn(clone, changes))
+  for (const path of await secretFilesIn(clone, changes, base))
     learnFile(path, (await readPlainFile(join(clone.root, path), 64 * 1024)) ?? '');
   await using scratch = await scratchFolder(context);
   const sessionDir = conversation && join(scratch.path, 'session');

@@ -36,6 +36,11 @@ export async function checkOut(clone: LocalClone, wanted: string, commit: Commit
 }
 
 async function switchTo({ options }: LocalClone, args: readonly string[]): Promise<string | null> {
+  const alone = await git(
+    ['rev-list', '-1', '--ignore-missing', 'HEAD', '--not', '--branches', '--remotes', '--tags'],
+    options,
+  );
+  if (alone.stdout !== '') return 'your detached HEAD has commits that are on no branch (`git branch NAME` keeps them)';
   try {
     await git(['switch', '--quiet', '--no-guess', '--no-overwrite-ignore', ...args], options);
     return null;

@@ -1,5 +1,7 @@
 import { lstat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { changedPaths } from '../commit/staging/index-files.ts';
 import { neverWork } from '../commit/staging/never-work.ts';
 import { git } from '../git.ts';
 import { line, separated } from '../git-answers.ts';
@@ -46,13 +48,20 @@ export async function changesIn({ root, options }: LocalClone): Promise<Changes>
 export const changedCount = ({ written, deleted, conflicted }: Changes): number =>
   new Set([...written.keys(), ...deleted, ...conflicted]).size;
 
-/** The files with secrets that git does not track. A conversation or a new file may quote them. */
-export async function secretFilesIn({ options }: LocalClone, { leftOut }: Changes): Promise<readonly string[]> {
+/** The files with secrets that git does not track, or that have changed since `base`. A conversation or a new file may quote them. */
+export async function secretFilesIn(
+  { options }: LocalClone,
+  { leftOut, written }: Changes,
+  base: CommitId,
+): Promise<readonly string[]> {
   const { stdout } = await git(
     ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'],
     options,
   );
-  return [...separated(stdout), ...leftOut].filter((path) => !path.endsWith('/') && isSecretName(path));
+  const committed = await changedPaths(base, 'HEAD', options);
+  return [...separated(stdout), ...leftOut, ...written.keys(), ...committed].filter(
+    (path) => !path.endsWith('/') && isSecretName(path),
+  );
 }
 
 /** How many commits of `HEAD` are on no branch of this remote. */

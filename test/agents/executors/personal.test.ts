@@ -48,6 +48,13 @@ test('only the servers that are named are there, their secrets are kept, and a m
   expect(secrets.hideKnown(`it is ${token}`)).not.toContain(token);
 });
 
+test('a password among the arguments of a server is a secret too', async () => {
+  const db = { command: 'server', args: ['postgresql://app:Xk29fjq0Lm3z@db.example/x'] };
+  writeFiles(home.path, { '.claude.json': JSON.stringify({ mcpServers: { db } }) });
+  await read('claude-code', 'mcp:db');
+  expect(secrets.hideKnown('it is Xk29fjq0Lm3z')).not.toContain('Xk29');
+});
+
 test('a chosen agent gets the instructions after its specialist’s, and may reach its servers', async () => {
   const [personal, command] = [['instructions', 'mcp:tracker'], 'cp "$PEER_TASK_FILE" task.json'];
   const chosen = await chooseExecutor({ executor: 'command', command, personal, env: { HOME: home.path } });

@@ -104,6 +104,15 @@ it("never resets a branch with the person's commits, or one of another worktree"
   expect([text(desk.folder, 'tree/new.ts'), git(other, 'rev-parse', 'HEAD')]).toEqual(['new\n', more]);
 });
 
+it('does not leave a detached head whose commits are on no branch', async () => {
+  const id = await saved();
+  const other = desk.clone('other');
+  git(other, 'switch', '--quiet', '--detach');
+  const mine = commit(other, { 'mine.ts': 'mine\n' });
+  expect((await desk.peer(other, ['checkout', id])).stderr).toContain('commits that are on no branch');
+  expect(git(other, 'rev-parse', 'HEAD')).toBe(mine);
+});
+
 it('runs no hook of the work, and names the files that could start programs', async () => {
   write(laptop, { '.githooks/post-checkout': '#!/bin/sh\ntouch ran\n' });
   chmodSync(join(laptop, '.githooks/post-checkout'), 0o755);

@@ -90,6 +90,11 @@ it.each<[string, () => unknown, RegExp]>([
     /DB_PASSWORD in `db.ts`/,
   ],
   [
+    'a committed file of secrets',
+    () => commit(laptop, { '.env.local': 'DB_PASSWORD=Xk29fjq0Lm3z\n' }),
+    /in `.env.local`/,
+  ],
+  [
     'work above the limit',
     () => [write(laptop, { 'film.mp4': '' }), truncateSync(join(laptop, 'film.mp4'), 65 * 1024 ** 2)],
     /65 MiB, and the limit is 64 MiB: add the largest, film.mp4/,
@@ -153,14 +158,14 @@ it('without --here, says that local work stays behind', async () => {
 it('sends a conversation without its secrets, and never overwrites it when it comes back', async () => {
   const session = '0f8fad5b-d9cb-469f-a165-70867728950e';
   const project = join(desk.folder, '.claude', 'projects', laptop.replaceAll(/[^a-zA-Z0-9]/g, '-'));
-  const own = `${JSON.stringify({ sessionId: session, text: `use ${token}` })}\n{"half a li`;
+  const own = `${JSON.stringify({ sessionId: session, url: `use ${token}` })}\n{"half a li`;
   write(project, { [`${session}.jsonl`]: own });
   const { id, stderr } = await desk.handOver(laptop, '--session');
   expect(stderr).toContain(`your Claude Code conversation ${session}`);
   const resume = async () => JSON.parse((await desk.peer(laptop, ['checkout', id, '--json'])).stdout).resume;
   const command = await resume();
   const copy = command.replace('claude --resume ', '');
-  expect(readFileSync(join(project, `${copy}.jsonl`), 'utf8')).toBe(`{"sessionId":"${copy}","text":"use ***"}\n`);
+  expect(readFileSync(join(project, `${copy}.jsonl`), 'utf8')).toBe(`{"sessionId":"${copy}","url":"use ***"}\n`);
   expect(readFileSync(join(project, `${session}.jsonl`), 'utf8')).toBe(own);
   expect(await resume()).toBe(command);
   expect(await desk.handOver(laptop, '--session', '../x')).toMatchObject({ code: 2 });

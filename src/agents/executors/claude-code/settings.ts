@@ -57,7 +57,9 @@ export type ClaudeCodeSettings = ReturnType<typeof claudeCodeSettings>;
  */
 export function claudeCodeSettings(shell: Env) {
   const { apiKeyHelper = null, env: stored = {} } = ownSettings(shell) ?? {};
-  const added = Object.fromEntries(Object.entries(stored).filter(([name]) => ofLogin.test(name)));
+  // The file's login is not meant for a server that only the shell names.
+  const isOtherServer = ownModel(shell) !== null && !stored.ANTHROPIC_BASE_URL;
+  const added = Object.fromEntries(Object.entries(stored).filter(([name]) => !isOtherServer && ofLogin.test(name)));
   secrets.learnVariables(added);
   const env: Env = { ...shell, ...added };
   return {

@@ -15,7 +15,7 @@ import { isFree } from '../own-model.ts';
 import { askVersion, codex, type Version } from './abilities.ts';
 import { gateAccess, ownAccess } from './access.ts';
 import { codexCommand } from './command.ts';
-import { loginFor } from './login.ts';
+import { loginFor, noKey } from './login.ts';
 import { modelFor } from './model.ts';
 import { outcomeOf, quotaOf } from './outcome.ts';
 import { Transcript } from './output/transcript.ts';
@@ -101,7 +101,9 @@ export class CodexExecutor implements Executor {
     const login = await loginFor(this.#settings, program.file);
     if ('problem' in login) return login;
     const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
-    this.isPrepaid = login.type !== 'api-key' || isFree(name && url ? { name, url } : null, this.#prices);
+    // A nearby server that wants a key is probably a gateway to a billed one.
+    this.isPrepaid =
+      login.type !== 'api-key' || (login.key === noKey && isFree(name && url ? { name, url } : null, this.#prices));
     return { program, login, ...version };
   }
 
