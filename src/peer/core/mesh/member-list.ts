@@ -111,7 +111,7 @@ function accepted(side: MemberList, other: MemberList, alsoTrusted: readonly Pee
  */
 const predecessorsIn = (side: MemberList, other: MemberList): readonly PeerId[] =>
   [...side.members.keys()].filter(
-    (peer) => !other.members.has(peer) && !side.entries.some(({ body }) => body.peer === peer && body.isMember),
+    (peer) => ![...side.entries, ...other.entries].some(({ body }) => body.peer === peer && body.isMember),
   );
 
 function onlyIn(side: MemberList, other: MemberList): readonly Member[] {

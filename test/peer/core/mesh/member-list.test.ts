@@ -63,6 +63,14 @@ it('an invitation by an older version brings a removed PC back', () => {
   expect(bothWays(withoutDan, invited)).toEqual(['+ada +bea +cid +dan 2ada']);
 });
 
+it('a PC stays whose inviter an older version has removed, also once the other side knows of that removal', () => {
+  const known = [ada, bea].map((peer) => entry(peer, true, ada, 1));
+  // That version kept one entry for each PC, so the admission of dan is gone.
+  const older = roll(ada, 3, ...known, entry(eva, true, dan, 2), entry(dan, false, ada, 3));
+  const wasOff = merged(roll(ada, 1, ...known), older);
+  expect(textOf(merged(older, wasOff))).toContain('+eva');
+});
+
 it('of two removals at the same time, both count, and one key remains', () => {
   const withoutCid = roll(bea, 2, ...all.filter(({ body }) => body.peer !== cid), entry(cid, false, bea, 2));
   for (const both of [merged(withoutCid, withoutDan), merged(withoutDan, withoutCid)])
