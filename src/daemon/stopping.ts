@@ -1,5 +1,5 @@
 import { CliError, ExitCodes, messageOf } from '../base/exit.ts';
-import type { ProcessContext } from '../base/process-context.ts';
+import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
 import { leftText } from '../facts/task-text.ts';
 import { statusJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
@@ -53,7 +53,9 @@ export function onSignals(context: ProcessContext, stop: () => void, end: (error
   const hasTerminal = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
   const onHangUp = (): void => (hasTerminal ? stop() : undefined);
   let count = 0;
-  const onSignal = (): void => {
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // At a shutdown, the system sends one, and the watchdog passes on its own.
+    if (count > 0 && signal === 'SIGTERM' && watchdogOf(context.env) !== null) return;
     count += 1;
     if (count > 1) return end(new CliError(ExitCodes.failed, 'stopped without handing over'));
     if (context.isTerminal) context.err('saving running work; press Ctrl-C again to stop at once');

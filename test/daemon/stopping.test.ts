@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { stopper } from '../../src/daemon/stopping.ts';
+import { onSignals, stopper } from '../../src/daemon/stopping.ts';
+import { World } from '../cli/world.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 
 it.each([
@@ -33,4 +34,15 @@ it.each([
   if (isStopped) stop();
   expect(await ended.promise.catch((error: unknown) => error)).toBe(isStopped ? false : bug);
   expect(service.stop).toHaveBeenCalledOnce();
+});
+
+it('below a watchdog, the second SIGTERM of a shutdown does not cut the hand-over short', () => {
+  using world = new World();
+  const [stop, end] = [vi.fn(), vi.fn()];
+  const before = process.listeners('SIGTERM');
+  const off = onSignals(world.context({ PEER_WATCHDOG: '1:' }), stop, end);
+  const added = process.listeners('SIGTERM').filter((listener) => !before.includes(listener));
+  for (const listener of [...added, ...added]) listener('SIGTERM');
+  off();
+  expect([stop.mock.calls.length, end.mock.calls.length]).toEqual([1, 0]);
 });

@@ -26,6 +26,6 @@ export async function keepRunning(context: Context, flags: StartFlags): Promise<
   } catch (error) {
     if (!wasReady || firstError(error) instanceof CliError) throw error;
     context.err(`peer: ${messageOf(firstError(error))}`);
-    startAfterCrash();
+    await startAfterCrash();
   }
 }

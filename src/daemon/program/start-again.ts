@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { nodeProgram } from '../../base/node-program.ts';
 import { watchdogOf } from '../../base/process-context.ts';
@@ -17,8 +18,10 @@ export const frugal = {
 export const ChildExits = { crashed: 70, otherProgram: 75 } as const;
 
 /** Lets a watchdog start the peer again after a pause. If there is none yet, this process becomes it. */
-export function startAfterCrash(): void {
+export async function startAfterCrash(): Promise<void> {
   if (watchdogOf(process.env) !== null) process.exit(ChildExits.crashed);
+  // An older installed program has no watchdog, so nothing else would pause between crashes.
+  if (process.env.PEER_WATCHDOG === 'crashed') await delay(60_000);
   startAgain([], { ...process.env, PEER_WATCHDOG: 'crashed' });
 }
 

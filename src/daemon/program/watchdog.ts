@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, rmSync, writeSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { createServer, get } from 'node:http';
 import { constants } from 'node:os';
+import { dirname } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ExitCodes } from '../../base/exit.ts';
@@ -99,7 +101,8 @@ async function endOf(child: ReturnType<typeof spawn>, socket: string, isNew: boo
     if (answers && !wasReady) onReady();
     wasReady ||= answers;
     // The time in which this process was suspended too does not count.
-    silentMs = answers ? 0 : silentMs + Math.min(performance.now() - askedAt, waitMs + probeMs.timeout);
+    const isExcused = answers || (await isFull(dirname(socket)));
+    silentMs = isExcused ? 0 : silentMs + Math.min(performance.now() - askedAt, waitMs + probeMs.timeout);
     if (silentMs >= silenceMs && (wasReady || isNew)) child.kill('SIGKILL');
   }
   const { exitCode, signalCode } = child;
@@ -108,6 +111,13 @@ async function endOf(child: ReturnType<typeof spawn>, socket: string, isNew: boo
   const died = signalCode === null ? `ended with exit code ${code}` : `ended by ${signalCode}`;
   return { code, wasReady, how: silentMs >= silenceMs ? hung : died } satisfies Ending;
 }
+
+/** A peer closes its socket while it waits for room on the disk. */
+const isFull = (folder: string): Promise<boolean> =>
+  statfs(folder).then(
+    ({ bavail, bsize }) => bavail * bsize < 64 * 2 ** 20,
+    () => false,
+  );
 
 /** The process id of the peer that answers on this socket, or null. */
 export async function pidAt(socketPath: string): Promise<unknown> {
