@@ -111,8 +111,8 @@ export type Obstacle = {
   readonly subject: string;
 };
 
-/** Older versions pass on unknown fields of up to 256 bytes. */
-export const maxSubjectBytes = 200;
+/** Older versions pass on unknown fields of up to 256 bytes in all, and a result has others. */
+export const maxSubjectBytes = 160;
 
 /**
  * Why tests did not pass, if the change is not to blame: an `Obstacle`, `fails-on-base` or `not-comparable`. Later versions

@@ -165,6 +165,10 @@ it('every key of the help does what the help says', async () => {
       await show('\x1b[C', last);
       await select('\x1b', '#21 Draw the map');
     },
+    d: async () => {
+      await show('d', /^ #21 Draw the map\n[\s\S]*(?:has saved nothing yet|no file has changed|diff --git)/m);
+      await select('\x1b', '#21 Draw the map');
+    },
     o: async () => {
       const url = `${scene.github.serverUrl}/${slug}/issues/21`;
       run.press('o');

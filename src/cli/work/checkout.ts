@@ -99,7 +99,7 @@ function taker(context: Context, { client, isClient }: MeshConnection, { id }: T
 function meshLines(task: TaskJson, taken: TakeReply['type'] | null): readonly string[] {
   const short = task.id.slice(0, 8);
   if (taken === 'taken')
-    return ['the task is yours: the mesh has stopped, and `peer submit --here` hands the work back'];
+    return ['the task is yours: the mesh has stopped, and `peer submit --here --prompt …` hands the work back'];
   if (taken === 'finished') return ['the agent had finished, so its work is published as usual'];
   return taken === null && !isEnded(task) ? [`the mesh works on: \`peer checkout ${short} --take\` stops it`] : [];
 }
