@@ -220,6 +220,14 @@ describe('an agent that ends within seconds', () => {
     untilPhase(world, third, 'done', 60_000);
   });
 
+  it('for one task and its retry stops nothing', () => {
+    const world = new World(five.slice(0, 1), { agent: () => [[100, dies]] });
+    const task = firstTask(world);
+    untilPhase(world, task, 'failed');
+    untilPhase(world, submitted(world, world.command('alpha', { type: 'retry', task })), 'failed');
+    untilPhase(world, submitted(world, world.submit('alpha', { title: 'another' })), 'failed', 60_000);
+  });
+
   it('for a task that a person has seen is no reason to stop again', () => {
     const world = new World(five.slice(0, 1), { agent: () => [[100, { ...dies, final: false }]] });
     const first = firstTask(world);

@@ -1,9 +1,9 @@
 import type { AgentReport } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
-import type { TaskId } from '../../../protocol/values/ids.ts';
+import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
-/** A single failure may be the task's fault. Failures of two tasks in a row are not. */
+/** A single failure may be the task's fault. Failures of two tasks in a row are not. A retry keeps its key. */
 const tasksInARow = 2;
 
 /**
@@ -11,12 +11,12 @@ const tasksInARow = 2;
  * the mesh in a minute. Only `peer resume` and a restart clear this, because a person has to fix the cause.
  */
 export class AgentHealth {
-  readonly #died = new Set<TaskId>();
+  readonly #died = new Set<TaskKey>();
   /** A person has said that the agent works, so these tasks are at fault. */
-  readonly #excused = new Set<TaskId>();
+  readonly #excused = new Set<TaskKey>();
   #said = '';
 
-  onReport(task: TaskId, report: AgentReport): void {
+  onReport(task: TaskKey, report: AgentReport): void {
     if (report.type !== 'failed' && report.type !== 'done') return;
     if (report.type === 'failed' && report.diedAtOnce === true) {
       if (this.#excused.has(task)) return;

@@ -257,7 +257,7 @@ export class Bidder {
 
   /** Notes what an agent's report says about this peer. */
   onReport({ id, body }: Task, report: AgentReport, step: Step): void {
-    this.#health.onReport(id, report);
+    this.#health.onReport(body.key, report);
     // It keeps its place in the queue, although its leader has not opened it again yet.
     const state = this.#catalogue.get(id)?.state;
     if (state !== undefined && report.type === 'failed' && !report.final) this.#interrupt(id, state, step);
