@@ -3,7 +3,12 @@
 const needed = [22, 17] as const;
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 
-if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
+if (process.platform === 'win32') {
+  console.error(
+    'peer: Windows is supported only through WSL 2: run `wsl --install`, then install Node and issue-mesh there',
+  );
+  process.exitCode = 2;
+} else if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
   console.error(
     `peer: this is Node ${process.versions.node}, and ${needed.join('.')} or later is needed: install a current one from https://nodejs.org`,
   );

@@ -205,6 +205,12 @@ describe('the source', () => {
     expect(violations(rules.layered, sources)).toEqual([]);
   });
 
+  it('asks which system it runs on only in base/systems', () => {
+    const asking = sources.filter(({ code }) => /\bprocess\.platform\b/.test(code)).map(({ path }) => path);
+    // The entry point refuses Windows before it imports anything.
+    expect(asking.filter((path) => !isUnder(path, ['src/base/systems']))).toEqual(['src/cli.ts']);
+  });
+
   it('has no import cycles', () => {
     expect(importCycles(sources)).toEqual([]);
   });

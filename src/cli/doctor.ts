@@ -3,13 +3,14 @@ import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { nameText, printable, quoted } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
+import { isBehindWslNat, isWsl, natText } from '../base/systems/wsl.ts';
 import { bad, type Check, type Finding, good, warning } from '../daemon/checks/finding.ts';
 import { checkStart } from '../daemon/checks/start-checks.ts';
 import type { StartFlags } from '../daemon/start-options.ts';
 import { agentsText } from '../facts/peer-text.ts';
 import { withForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
-import { checkDisk } from '../git/space.ts';
+import { checkDisk, freeBytesOf } from '../git/space.ts';
 import { listKept, sizeOf } from '../git/workspace/kept.ts';
 import { checkToken } from '../github/api/access.ts';
 import { gitHubSettings } from '../github/api/settings.ts';
@@ -55,7 +56,7 @@ export async function examine(
     ofHome('clones', foreignFiles),
     runCheck('GitHub', () => gitHub(env, client)),
     runCheck('GitHub rights', () => rightsReports(cwd, env, client)),
-    runCheck('network', async () => interfaces()),
+    runCheck('network', async () => ((await isBehindWslNat(env)) ? warning(natText) : interfaces())),
     runCheck('peer', () => peer(client)),
   ]);
   return checks.flat();
@@ -113,12 +114,13 @@ async function damagedStores({ folder, store }: Home): Promise<Finding> {
 }
 
 async function space(home: Home): Promise<Finding> {
-  const { bavail, bsize, files, ffree } = await statfs(await nearestThere(home.folder));
-  const free = `${((bavail * bsize) / 1024 ** 3).toFixed(1)} GiB free`;
+  const folder = await nearestThere(home.folder);
+  const [{ files, ffree }, freeBytes] = await Promise.all([statfs(folder), freeBytesOf(folder)]);
+  const free = `${(freeBytes / 1024 ** 3).toFixed(1)} GiB free${isWsl() ? ', counting C: too' : ''}`;
   // File systems without such a limit report 0 of 0.
   if (files > 0 && ffree < leastFiles)
     return bad(`${free}, but only ${ffree} more files fit: remove some (see \`df -i\`)`);
-  return bavail * bsize < leastSpaceBytes ? bad(`${free}: free some space for clones`) : good(free);
+  return freeBytes < leastSpaceBytes ? bad(`${free}: free some space for clones`) : good(free);
 }
 
 /** Clones that the peer cannot remove. */

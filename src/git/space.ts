@@ -2,15 +2,22 @@ import { randomUUID } from 'node:crypto';
 import { readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { spawn } from '../base/supervisor.ts';
+import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
 
 /** The free space on the folder's disk, in bytes. */
 export type FreeBytes = (folder: string) => Promise<number>;
 
-export const freeBytesOf: FreeBytes = async (folder) => {
+const reportedFreeBytes: FreeBytes = async (folder) => {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 };
+
+/** `hostDrive` holds the folder's disk as a file that grows, so it may be full first. */
+export async function freeBytesOf(folder: string, hostDrive = systemDrive()): Promise<number> {
+  const free = await reportedFreeBytes(folder);
+  return hostDrive === null ? free : Math.min(free, await reportedFreeBytes(hostDrive).catch(() => free));
+}
 
 const gib = 1024 ** 3;
 /** The free space needed to start an attempt, because agents fill the disk with builds and dependencies. */

@@ -1,5 +1,6 @@
 import { oneLine } from '../base/lines.ts';
 import { persistentFailures } from '../base/supervisor.ts';
+import { isMac, localNetworkFix } from '../base/systems/macos.ts';
 import { type PeerId, shortPeer } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
@@ -38,8 +39,14 @@ interface Failing {
   readonly reason: string;
 }
 
+/** An earlier start had a sandbox. `reason` includes the fix. */
+interface SandboxGone {
+  readonly type: 'sandbox-gone';
+  readonly reason: string;
+}
+
 /** Something a person must fix before the PCs can work together. */
-export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut | Failing;
+export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut | Failing | SandboxGone;
 
 interface Signs {
   readonly isRefused: boolean;
@@ -59,13 +66,19 @@ export function problemsOf(
   const isUnlisted = !view.isOpen() && !view.members().some((one) => one.peer === peer.self);
   return [
     ...(isRefused || isUnlisted ? [{ type: 'locked-out', mesh: peer.mesh } as const] : []),
-    ...obstacles,
+    ...withoutEffects(obstacles),
     ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
     ...clockProblems(view.clocks()),
     ...slowed.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
     ...view.crowded().map((id) => ({ type: 'too-many-open' as const, name: nameOf(id), isHere: id === peer.self })),
   ];
 }
+
+/** If this PC cannot send, the others and their firewalls are not to blame. */
+export const withoutEffects = (obstacles: readonly Obstacle[]): readonly Obstacle[] =>
+  obstacles.some(({ type }) => type === 'sending-refused')
+    ? obstacles.filter(({ type }) => type !== 'no-answer' && type !== 'takes-no-connection')
+    : obstacles;
 
 /** The clocks that are wrong, judged by the peers that are up. */
 export function clockProblems(clocks: readonly PeerClock[]): readonly ClockProblem[] {
@@ -97,6 +110,10 @@ export function problemText(problem: Problem): string {
       const { name, host } = problem;
       return `${name} (${host}) is slow to answer: it or this PC is very busy, and they keep trying to connect`;
     }
+    case 'sending-refused': {
+      const fix = isMac ? localNetworkFix : 'allow outgoing traffic to it on this PC, also in the settings of a VPN';
+      return `this PC refuses to send to the local network (${problem.code}): ${fix}`;
+    }
     case 'no-answer':
       return `no peer of this mesh answers at ${problem.address}: check that one runs there, and that a firewall lets it through`;
     case 'other-mesh': {
@@ -107,6 +124,8 @@ export function problemText(problem: Problem): string {
       return `another PC (${problem.host}) runs with a copy of this peer's state folder: on the PC with the copy, stop the peer, remove identity.key from that folder, and start it again`;
     case 'locked-out':
       return `the mesh ${problem.mesh} takes only invited PCs, and does not know this PC: run \`peer invite\` on one of its PCs, then \`peer join\` and \`peer restart\` here`;
+    case 'sandbox-gone':
+      return `the sandbox of this PC is gone, so it takes no work: ${problem.reason}; then run \`peer restart\`, or start with \`--sandbox off\` to work without one`;
     case 'keeps-failing':
       return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReason)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {

@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
+import { isLinux } from '../base/systems/linux.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { programIn } from './processes/search-path.ts';
 import type { Sandboxes } from './sandbox.ts';
@@ -25,7 +26,7 @@ export type OpenedSandboxes =
 export async function openSandboxes(options: SandboxOptions): Promise<OpenedSandboxes> {
   const { mode, peerHome, allowHosts, program = 'bwrap', lookup = systemLookup } = options;
   if (mode === 'off') return none('switched off: `--sandbox auto` switches it on');
-  if (process.platform !== 'linux') return none(`there is none for ${process.platform}: run the peer on Linux`);
+  if (!isLinux) return none(`there is none for this system: run the peer on Linux`);
   // Use the peer's own PATH: an agent's may differ.
   const path = (process.env.PATH ?? '').split(delimiter);
   const found = await programIn(path, program);

@@ -1,6 +1,7 @@
 import {
   appendFileSync,
   closeSync,
+  ftruncateSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -11,8 +12,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { putAside } from '../../src/daemon/log/limit-log.ts';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { limitLog, mostLogBytes, putAside } from '../../src/daemon/log/limit-log.ts';
+import { outlet } from '../../src/daemon/log/outlet.ts';
 
 let folder = '';
 let log = '';
@@ -47,4 +49,16 @@ it('another file is left alone', () => {
   putAside(other, fd, 500);
   expect(readFileSync(other, 'utf8')).toHaveLength(1_000);
   putAside(join(folder, 'none'), fd, 500);
+});
+
+it('the log that launchd keeps of the service is cut too', () => {
+  ftruncateSync(fd, mostLogBytes + 1);
+  const written = vi.spyOn(outlet(), 'fd', 'get').mockReturnValue(fd);
+  vi.useFakeTimers();
+  const end = limitLog(join(folder, 'unused.log'), log);
+  vi.advanceTimersToNextTimer();
+  end();
+  vi.useRealTimers();
+  written.mockRestore();
+  expect([statSync(log).size, statSync(`${log}.1`).size]).toEqual([0, mostLogBytes + 1]);
 });

@@ -11,7 +11,7 @@ it('docs/configuration.md is up to date: `npm run docs` writes it', async () => 
 it('documents every environment variable that the code reads', () => {
   const ofTheSystem = [
     ...['PATH', 'HOME', 'TERM', 'USER', 'SUDO_USER', 'XDG_CONFIG_HOME', 'XDG_RUNTIME_DIR'],
-    ...['SHELL', 'BROWSER', 'DISPLAY', 'WAYLAND_DISPLAY'],
+    ...['SHELL', 'BROWSER', 'DISPLAY', 'WAYLAND_DISPLAY', 'WSL_DISTRO_NAME'],
   ];
   const known = [...ofTheSystem, ...Object.keys(environmentVariables).flatMap((names) => names.split(', '))];
   const read = globSync('src/**/*.ts', { cwd: root }).flatMap((path) =>

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { localTime, nameText } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { isBehindWslNat, natText } from '../../base/systems/wsl.ts';
 import { textFrom } from '../../base/typed/text-file.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import { openHome } from '../../peer/home/home.ts';
@@ -70,6 +71,7 @@ peer, a program (--json, or a pipe) gets such a code too.`,
           ? `Keep the code secret: it lets any PC into the mesh, at any time.${withKey ? '' : onceText}`
           : `It works once, until ${localTime(until)}.`;
       context.err(`run on the other PC: peer join CODE. ${limits}`);
+      if (await isBehindWslNat(context.env)) context.err(natText);
     });
 }
 
@@ -102,11 +104,17 @@ async function codeWithKey(context: Context, withAddresses: boolean): Promise<Pr
   return { mesh: mesh.name, code, until: null };
 }
 
+interface JoinFlags {
+  readonly address?: string;
+  readonly json?: boolean;
+}
+
 export function addJoin(program: Command, context: Context): void {
   program
     .command('join')
     .description('join a mesh')
     .argument('[code]', 'the code that `peer invite` prints on a PC of the mesh (default: ask for it)')
+    .option('--address <address>', 'where to reach the PC that invites, such as a port that Windows forwards to WSL')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -114,16 +122,17 @@ export function addJoin(program: Command, context: Context): void {
 Examples:
   peer join im2-…
   peer join < code-file
+  peer join im2-… --address 192.168.1.10:4001
 
 Other users of this PC can see the arguments of a running command. To hide the
 code from them, leave it out, and paste it when asked.`,
     )
-    .action(async (given: string | undefined, { json }: { readonly json?: boolean }) => {
+    .action(async (given: string | undefined, { address, json }: JoinFlags) => {
       const { join } = await import('../../peer/join.ts');
       const { defaultName, keptName } = await import('../../peer/home/name.ts');
       const code = given ?? (await askForCode(context));
       const home = await openHome(context.env);
-      const { mesh, already } = await join(home, code, (await keptName(home)) ?? defaultName());
+      const { mesh, already } = await join(home, code, (await keptName(home)) ?? defaultName(), address);
       const name = nameText(mesh.name);
       const joined = `joined the mesh ${name}; start the peer with \`peer start\``;
       const text = already ? `this PC is already in the mesh ${name}` : joined;

@@ -1,4 +1,5 @@
 import { copyFileSync, fstatSync, ftruncateSync, rmSync, statSync } from 'node:fs';
+import { launchdLog } from '../../base/systems/macos.ts';
 import { outlet } from './outlet.ts';
 
 /** A larger log is put aside, and replaces the one that was put aside before. */
@@ -6,13 +7,13 @@ export const mostLogBytes = 10 * 1024 ** 2;
 const everyMs = 60_000;
 
 /**
- * A peer in the background writes to the same log for months. Only this file is cut: a person may have sent the output
+ * A peer in the background writes to the same log for months. Only this file and launchd's are cut: a person may have sent the output
  * somewhere else. If somebody removes it, the peer begins a new one. Returns a function that ends this.
  */
-export function limitLog(path: string): () => void {
+export function limitLog(path: string, serviceLog = launchdLog()): () => void {
   const look = (): void => {
     outlet().leaveRemovedFile(path);
-    putAside(path, outlet().fd);
+    for (const log of [path, serviceLog]) putAside(log, outlet().fd);
   };
   const timer = setInterval(look, everyMs).unref();
   return () => clearInterval(timer);

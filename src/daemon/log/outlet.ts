@@ -1,4 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs';
+import { isLinux } from '../../base/systems/linux.ts';
 
 const stderrFd = 2;
 /** The most that is buffered for a stopped terminal, in bytes. */
@@ -92,7 +93,7 @@ function withoutBlocking(fd: number): number {
   try {
     const found = fstatSync(fd);
     if (!found.isFIFO() && !found.isCharacterDevice()) return fd;
-    const path = process.platform === 'linux' ? `/proc/self/fd/${fd}` : found.isFIFO() ? null : '/dev/tty';
+    const path = isLinux ? `/proc/self/fd/${fd}` : found.isFIFO() ? null : '/dev/tty';
     return path === null ? fd : openSync(path, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
     return fd;

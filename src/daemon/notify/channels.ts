@@ -1,6 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { type Ran, run } from '../../base/run.ts';
+import { isMac } from '../../base/systems/macos.ts';
 import type { Notice } from './notice.ts';
 
 const limitMs = 10_000;
@@ -17,14 +18,13 @@ const appleScript = ['on run argv', 'display notification (item 2 of argv) with 
 
 /** Shows notices with the system's own tool. Fails where there is no desktop session. */
 export const desktop =
-  (env: ProcessContext['env'], platform: NodeJS.Platform = process.platform): Channel =>
+  (env: ProcessContext['env'], usesAppleScript = isMac): Channel =>
   async ({ title, text }, signal) => {
     const session = Object.fromEntries(sessionVariables.map((name) => [name, env[name]]));
     const options = { env: session, signal, timeoutMs: limitMs };
-    const ran =
-      platform === 'darwin'
-        ? await run('osascript', [...appleScript.flatMap((line) => ['-e', line]), title, text], options)
-        : await run('notify-send', ['--app-name=issue-mesh', '--', title, withoutMarkup(text)], options);
+    const ran = usesAppleScript
+      ? await run('osascript', [...appleScript.flatMap((line) => ['-e', line]), title, text], options)
+      : await run('notify-send', ['--app-name=issue-mesh', '--', title, withoutMarkup(text)], options);
     return failureOf(ran);
   };
 

@@ -43,7 +43,10 @@ export class Lan {
   obstacles(): readonly Obstacle[] {
     this.obstaclesFound.forget((peer) => this.isMet(peer));
     this.noteCompany();
-    return this.obstaclesFound.list(!this.hasMetOthers);
+    const found = this.obstaclesFound.list(!this.hasMetOthers);
+    // A peer with neighbours is refused only on an interface that it does not need.
+    const code = this.host.neighbours() === 0 ? this.discovery.refusal() : null;
+    return code === null ? found : [{ type: 'sending-refused', code }, ...found];
   }
 
   /** Must be called about once per second. */

@@ -13,6 +13,8 @@ export type Obstacle =
   | { readonly type: 'slow-to-answer'; readonly name: string; readonly host: string }
   /** No peer of this mesh answers at an address that a person gave. */
   | { readonly type: 'no-answer'; readonly address: string }
+  /** The system of this PC does not let the peer send to the local network. `code` is its error. */
+  | { readonly type: 'sending-refused'; readonly code: string }
   | { readonly type: 'other-mesh'; readonly mesh: string; readonly host: string }
   /** Another process has this peer's identity. The one that was started later must stop. */
   | { readonly type: 'copied-identity'; readonly host: string; readonly mustStop: boolean };

@@ -1,4 +1,5 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
+import { isMac } from '../../base/systems/macos.ts';
 import { createAtomically, readIfThere, writeAtomically } from '../home/files.ts';
 
 /**
@@ -10,9 +11,15 @@ import { createAtomically, readIfThere, writeAtomically } from '../home/files.ts
  */
 export class WriteCount {
   readonly #path: string;
+  readonly #flushesDrive: boolean;
   #file: FileHandle | null = null;
 
-  constructor(storeFolder: string) {
+  /**
+   * On macOS, LevelDB's `fsync` leaves a batch in the cache of the drive. Node's uses `F_FULLFSYNC`, which flushes that
+   * whole cache. With `flushesDrive`, each count does so first.
+   */
+  constructor(storeFolder: string, flushesDrive = isMac) {
+    this.#flushesDrive = flushesDrive;
     this.#path = `${storeFolder}.writes`;
   }
 
@@ -30,6 +37,7 @@ export class WriteCount {
 
   /** The count must never decrease, because the new text overwrites the old one in place. */
   async set(count: number): Promise<void> {
+    if (this.#flushesDrive) await this.#file?.sync();
     if (this.#file !== null) return void (await this.#file.write(textOf(count), 0));
     await writeAtomically(this.#path, textOf(count));
     this.#file = await open(this.#path, 'r+');

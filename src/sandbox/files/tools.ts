@@ -2,6 +2,7 @@ import { type Dirent, existsSync } from 'node:fs';
 import { glob, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
 import { run } from '../../base/run.ts';
+import { windowsPaths } from '../../base/systems/wsl.ts';
 import { isOfTheSystem } from './system-files.ts';
 
 export interface Tools {
@@ -62,16 +63,18 @@ export async function toolchainsIn(home: string, env: NodeJS.ProcessEnv): Promis
 const usualVersions = '.tool-versions';
 
 /** Finds the programs on PATH that are not part of the system, with their installations. `home` is a real path. */
-export async function toolsOn(path: string, home: string): Promise<Tools> {
+export async function toolsOn(path: string, home: string, isOfWindows = windowsPaths()): Promise<Tools> {
   const given = await Promise.all(path.split(delimiter).map((folder) => withUsualVersions(folder, home)));
-  const found = (await Promise.all(given.flat().map(realFolder))).filter((folder) => folder !== null);
+  // WSL appends Windows' PATH. Those programs cannot run in a sandbox, and the Windows user's files lie beside them.
+  const real = await Promise.all(given.flat().map(realFolder));
+  const found = real.filter((folder) => folder !== null).filter((folder) => !isOfWindows(folder));
   const folders = [...new Set(found.filter(isAbsolute))];
   const homes = toolHomes.map((name) => realFolder(join(home, name)));
   const versions = join(home, usualVersions);
   const hasVersions = (await stat(versions).catch(() => null))?.isFile() === true;
   const roots = await Promise.all([...folders.map(rootsOf), Promise.all(homes), hasVersions ? [versions] : []]);
   const shown = roots.flat().filter((root) => root !== null);
-  const all = new Set(shown.filter((root) => !isOfTheSystem(root) && !isShared(root, home)));
+  const all = new Set(shown.filter((root) => !isOfTheSystem(root) && !isOfWindows(root) && !isShared(root, home)));
   const isInAnother = (root: string): boolean => [...all].some((one) => root.startsWith(`${one}/`));
   return { path: found.join(delimiter), roots: [...all].filter((root) => !isInAnother(root)) };
 }

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
+import { isLinux } from '../../base/systems/linux.ts';
 import { ownMemoryOf, type PcMemory, tasksOfUser, type Usage } from './usage.ts';
 
 /** What all programs that one command starts may use together. */
@@ -81,7 +82,7 @@ const inGib = (bytes: number): string => `${(bytes / gib).toFixed(1)} GiB`;
  */
 export function limitNewTasks(more: number): void {
   const user = process.getuid?.();
-  if (process.platform !== 'linux' || user === undefined) return;
+  if (!isLinux || user === undefined) return;
   const most = tasksOfUser(user) + more;
   try {
     const env = { PATH: '/usr/bin:/bin' };

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { isLinux } from '../../base/systems/linux.ts';
 
 /** Set in the environment of everything that a run starts. Its value names the home folder and the run. */
 export const MarkVariable = 'ISSUE_MESH_RUN';
@@ -16,8 +17,7 @@ export interface ProcessInfo {
 }
 
 /** All living processes, without zombies. `mark` may be a prefix. */
-export const listProcesses = (mark: string): readonly ProcessInfo[] =>
-  process.platform === 'linux' ? fromProc(mark) : fromPs(mark);
+export const listProcesses = (mark: string): readonly ProcessInfo[] => (isLinux ? fromProc(mark) : fromPs(mark));
 
 function fromProc(mark: string): readonly ProcessInfo[] {
   return readdirSync('/proc')

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isLinux } from '../../base/systems/linux.ts';
 import type { ProcessTree } from './process-tree.ts';
 import { signal } from './processes.ts';
 
@@ -54,7 +55,7 @@ async function stopAll(tree: ProcessTree, stopped: Set<number>): Promise<void> {
 
 /** Linux shows whether each thread has stopped. On other systems, we trust that a process stops once it was told to. */
 function isStopped(pid: number, told: ReadonlySet<number>): boolean {
-  if (process.platform !== 'linux') return told.has(pid);
+  if (!isLinux) return told.has(pid);
   try {
     return readdirSync(`/proc/${pid}/task`).every((id) => standsStill(`/proc/${pid}/task/${id}`, told.has(pid)));
   } catch {

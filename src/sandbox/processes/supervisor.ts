@@ -5,7 +5,7 @@
  * talks to the peer over node's IPC channel. It imports only node's own modules, to start fast.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, constants, openSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { LimitWatch } from '../limits/limit-watch.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { groupIn, memoryKillsIn } from '../limits/usage.ts';
@@ -51,15 +51,17 @@ function start(message: Extract<ToSupervisor, { type: 'start' }>): void {
   const watch = limits && new LimitWatch(known, limits, stop, () => memoryKillsIn(group));
   const startedAt = performance.now();
   const input = openInput(stdin);
+  const isNamedPipe = fstatSync(input).isFIFO();
   const launch = (): ChildProcess =>
     spawn(file, args, {
       cwd,
       env: { ...env, [MarkVariable]: mark },
-      stdio: [input, 'inherit', 'inherit'],
+      stdio: [isNamedPipe ? 'pipe' : input, 'inherit', 'inherit'],
       // Starts a new session, so that signals to the command's process group do not reach the supervisor.
       detached: true,
     });
   const child = watch === null ? launch() : watch.launch(launch);
+  if (isNamedPipe && child.pid !== undefined) relay(input, child, env.PATH);
   closeSync(input);
   setInterval(() => (watch === null ? known.scan() : watch.look()), ScanEveryMs);
   told = report(child, startedAt, watch, () => message.mayLeaveServers && known.scan().length > 0);
@@ -71,6 +73,19 @@ function openInput(path: string): number {
   const input = openSync(path, constants.O_RDONLY);
   closeSync(both);
   return input;
+}
+
+/**
+ * On macOS, kqueue never reports the end of a named pipe, so a program that waits there would not see its input end.
+ * `cat` blocks in `read`, which does. A thread of this process could too, but would keep it from exiting.
+ */
+function relay(input: number, { stdin }: ChildProcess, path = ''): void {
+  if (!stdin) return;
+  const env = { PATH: `/usr/bin:/bin:${path}` };
+  const cat = spawn('cat', [], { cwd: '/', env, stdio: [input, stdin, 'ignore'] });
+  cat.once('error', stop);
+  process.once('exit', () => cat.kill('SIGKILL'));
+  stdin.destroy();
 }
 
 function report(

@@ -92,11 +92,11 @@ it('the desktop shows only notifications of tasks that were submitted on that PC
     ownTold.push(text);
     return null;
   };
-  const stop = await start(service, { desktop: desktop(env, 'linux'), own }, beta);
+  const stop = await start(service, { desktop: desktop(env, false), own }, beta);
   service.change(failedNow('from another PC'));
   await waitFor('the other channel', () => ownTold.length === 1);
   stop();
-  await start(service, { desktop: desktop(env, 'linux') });
+  await start(service, { desktop: desktop(env, false) });
   service.change(failedNow('<b>bold</b> & more'));
   await waitFor('the notification', () => lines().length === 5);
   expect(lines()).toEqual([

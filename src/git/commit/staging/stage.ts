@@ -6,6 +6,7 @@ import { readHead } from '../clone-refs.ts';
 import type { History } from '../history.ts';
 import { inPublish, type WorkRequest } from '../import.ts';
 import { clearFlags, type Start, stagedModes, takeIndex } from './agent-index.ts';
+import { takeCaseRenames } from './case-renames.ts';
 import { writtenInUtf8 } from './encodings.ts';
 import { trustExactTimes, trustFiles } from './exact-times.ts';
 import { generatedFolders, isIn } from './generated.ts';
@@ -59,7 +60,7 @@ export async function stage(
   const excluded = await readPlainFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
   const tracked = inBase.map(({ path }) => path);
   await ignoreNeverWork(request.publishDir, tracked, excluded ?? '');
-  const before = await takeIndex(request, start, inBase, index);
+  const before = await takeCaseRenames(request, await takeIndex(request, start, inBase, index), index);
   const absent = await clearFlags(clone, before, index);
   const modes = await stagedModes(before, inBase, index);
   const submodules = await submodulesIn(inBase, start.history, inPublish(request));

@@ -78,6 +78,11 @@ export class LanDiscovery {
     this.socket.follow(interfaces);
   }
 
+  /** See `LanSocket`. */
+  refusal(): string | null {
+    return this.socket.refusal();
+  }
+
   stop(): void {
     if (this.queryTimer !== null) clearTimeout(this.queryTimer);
     this.socket.destroy();

@@ -9,6 +9,9 @@ type Listener = (packet: unknown) => void;
 /** What `networkInterfaces` returns. */
 export type Interfaces = NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
 
+/** A multicast has no host that could be unreachable: macOS answers so without the Local Network permission. */
+const refusalCodes: readonly string[] = ['EHOSTUNREACH', 'EPERM', 'EACCES'];
+
 /** The group of mDNS over IPv6. */
 const group6 = 'ff02::fb';
 
@@ -42,6 +45,8 @@ export class LanSocket {
   private readonly onProblem: (reason: string) => void;
   private readonly reported = new Set<string>();
   private readonly listeners: { readonly event: 'query' | 'response'; readonly listener: Listener }[] = [];
+  /** The error code of each sender whose last query the system has refused. */
+  private readonly refusals = new Map<MulticastDNS, string>();
   private changed: () => void = () => {};
   private interfaces: readonly string[];
   private sockets: Sockets;
@@ -71,7 +76,19 @@ export class LanSocket {
   }
 
   query(serviceName: string, type: 'PTR' | 'TXT'): void {
-    for (const sender of this.sockets.senders) sender.query([{ name: serviceName, type }]);
+    for (const sender of this.sockets.senders)
+      sender.query([{ name: serviceName, type }], (error) => this.noteSent(sender, error));
+  }
+
+  /** The error code with which this PC refuses to send to the local network; null if it sends. */
+  refusal(): string | null {
+    return this.refusals.values().next().value ?? null;
+  }
+
+  private noteSent(sender: MulticastDNS, error: NodeJS.ErrnoException | null): void {
+    const code = error?.code ?? '';
+    if (refusalCodes.includes(code) && this.sockets.senders.includes(sender)) this.refusals.set(sender, code);
+    else this.refusals.delete(sender);
   }
 
   respond(answers: Answers): void {
@@ -84,6 +101,7 @@ export class LanSocket {
     if (current.join() === this.interfaces.join()) return;
     this.interfaces = current;
     this.destroy();
+    this.refusals.clear();
     this.sockets = this.open();
     this.changed();
   }
