@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
+import { isWsl, keepRunningText } from '../../base/systems/wsl.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
@@ -66,6 +67,7 @@ async function showStatus(context: Context, { json }: Flags): Promise<void> {
   const manager = await serviceManager(context.env);
   const status = await serviceStatus(context, manager);
   context.out(json === true ? JSON.stringify(status) : describeService(status, manager));
+  if (status.installed && isWsl(context.env)) context.err(keepRunningText);
   if (!status.running) context.exit(ExitCodes.noPeer);
 }
 

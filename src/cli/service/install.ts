@@ -13,7 +13,7 @@ import { loadMesh } from '../../peer/home/mesh.ts';
 import { programIn } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
 import { namesIn, savedEnvironment } from './environment.ts';
-import { type ServiceManager, serviceManager } from './manager.ts';
+import { otherOwner, otherOwnerText, type ServiceManager, serviceManager } from './manager.ts';
 import { ServiceFiles, startScript } from './start-script.ts';
 
 /**
@@ -28,6 +28,7 @@ export async function installService(context: Context, options: readonly string[
   const manager = await serviceManager(env);
   await manager.check();
   const home = await openHome(env);
+  refuseOtherOwner(manager, home);
   if ((await loadMesh(home, env)) === null) {
     throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
   }
@@ -35,6 +36,11 @@ export async function installService(context: Context, options: readonly string[
   await makeFiles(context, home, options);
   await manager.install(join(home.service, ServiceFiles.script));
   await untilRunning(context, manager);
+}
+
+function refuseOtherOwner(manager: ServiceManager, home: Home): void {
+  const owner = otherOwner(manager, home);
+  if (owner !== null) throw usageError(otherOwnerText(owner));
 }
 
 /** A service cannot start while a peer runs that a person has started. */
@@ -47,7 +53,7 @@ async function refuseBesideOther(context: Context, manager: ServiceManager, then
 export async function serviceOf(home: Home, env: Context['env']): Promise<ServiceManager | null> {
   if (!existsSync(join(home.service, ServiceFiles.script))) return null;
   const manager = await serviceManager(env);
-  return manager.isInstalled() ? manager : null;
+  return manager.isInstalled() && otherOwner(manager, home) === null ? manager : null;
 }
 
 /** Starts the service again, with the keys and the programs that it finds now. */
@@ -135,6 +141,7 @@ async function untilRunning(context: Context, manager: ServiceManager): Promise<
 export async function uninstallService({ env }: Context, home: Home): Promise<boolean> {
   const manager = await serviceManager(env);
   if (!manager.isInstalled()) return false;
+  refuseOtherOwner(manager, home);
   await manager.uninstall();
   await rm(home.service, { recursive: true, force: true });
   return true;

@@ -1,8 +1,9 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { launchdLog } from '../../base/systems/macos.ts';
 import type { Context } from '../context.ts';
 import type { ServiceManager } from './manager.ts';
 import { outputOf, runTool, writeDefinition } from './tool.ts';
@@ -17,8 +18,8 @@ const spawnMs = 5_000;
 
 /** A launch agent of this user. */
 export function launchd(env: Context['env']): ServiceManager {
-  const library = join(env.HOME || homedir(), 'Library');
-  const [file, log] = [join(library, 'LaunchAgents', `${label}.plist`), join(library, 'Logs', `${label}.log`)];
+  const home = env.HOME || homedir();
+  const [file, log] = [join(home, 'Library', 'LaunchAgents', `${label}.plist`), launchdLog(home)];
   const logCommand = `tail -F '${log}'`;
   const domain = `gui/${userInfo().uid}`;
   const service = `${domain}/${label}`;
@@ -40,6 +41,7 @@ export function launchd(env: Context['env']): ServiceManager {
   return {
     ...{ logCommand, startCommand: `launchctl kickstart ${service}`, bootCommand: null, isActive },
     isInstalled: () => existsSync(file),
+    script: () => scriptInPlist(readFileSync(file, 'utf8')),
     startsAt: async () => 'login',
     check: () => runTool(env, ['launchctl', 'print', domain], 'log in on the screen of this Mac, and without sudo'),
     install: async (script) => {
@@ -53,7 +55,7 @@ export function launchd(env: Context['env']): ServiceManager {
     },
     uninstall: async () => {
       await stop();
-      for (const one of [file, log]) await rm(one, { force: true });
+      for (const one of [file, log, `${log}.1`]) await rm(one, { force: true });
     },
   };
 }
@@ -105,3 +107,10 @@ export const plistText = (script: string, log: string): string => `<?xml version
 `;
 
 const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+
+export const scriptInPlist = (text: string): string | null =>
+  /<string>\/bin\/sh<\/string>\s*<string>([^<]*)</
+    .exec(text)?.[1]
+    ?.replaceAll('&gt;', '>')
+    .replaceAll('&lt;', '<')
+    .replaceAll('&amp;', '&') ?? null;

@@ -1,5 +1,8 @@
-import { delimiter } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { delimiter, dirname } from 'node:path';
+import { quoted } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
+import type { Home } from '../../peer/home/home.ts';
 import { programIn } from '../../sandbox/processes/search-path.ts';
 import type { Context } from '../context.ts';
 import { launchd } from './launchd.ts';
@@ -13,6 +16,8 @@ export interface ServiceManager {
   /** @throws CliError if it cannot be used now. Changes nothing. */
   check(): Promise<void>;
   isInstalled(): boolean;
+  /** The script that the installed service runs; null if a person has rewritten that line. */
+  script(): string | null;
   isActive(): Promise<boolean>;
   /** When the peer starts by itself. */
   startsAt(): Promise<'boot' | 'login'>;
@@ -35,3 +40,17 @@ export async function serviceManager(env: Context['env']): Promise<ServiceManage
   if ((await programIn(folders, 'systemctl')) !== null) return systemd(env);
   throw usageError('this PC has neither systemd nor launchd: let its own init system run `peer start`');
 }
+
+/**
+ * A user has one service. Returns the state folder that it belongs to, if that is another one than `home`. A service
+ * whose folder is gone belongs to nobody.
+ */
+export function otherOwner(manager: ServiceManager, home: Home): string | null {
+  const script = manager.isInstalled() ? manager.script() : null;
+  if (script === null || !existsSync(script)) return null;
+  const isOwn = existsSync(home.service) && realpathSync(home.service) === realpathSync(dirname(script));
+  return isOwn ? null : dirname(dirname(script));
+}
+
+export const otherOwnerText = (folder: string): string =>
+  `your service belongs to the state folder ${folder}: to remove it, run \`PEER_HOME=${quoted(folder)} peer service uninstall\``;

@@ -1,12 +1,14 @@
+import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import type { Printed } from '../output/printed.ts';
-import type { ServiceManager } from './manager.ts';
+import { otherOwner, type ServiceManager } from './manager.ts';
 
 export type ServiceStatus = Printed['service status'];
 
 export async function serviceStatus(context: Context, manager: ServiceManager): Promise<ServiceStatus> {
   const stopped = { running: false, pid: null, agent: null };
-  if (!manager.isInstalled()) return { installed: false, ...stopped, startsAt: null, logs: null };
+  if (!manager.isInstalled() || otherOwner(manager, locateHome(context.env)) !== null)
+    return { installed: false, ...stopped, startsAt: null, logs: null };
   const installed = { installed: true, startsAt: await manager.startsAt(), logs: manager.logCommand };
   const client = clientOf(context);
   if (!(await manager.isActive()) || !(await client.isThere())) return { ...installed, ...stopped };

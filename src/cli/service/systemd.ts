@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -27,6 +27,7 @@ export function systemd(given: Context['env']): ServiceManager {
     startCommand: 'systemctl --user start issue-mesh',
     bootCommand: `sudo loginctl enable-linger ${username}`,
     isInstalled: () => existsSync(file),
+    script: () => scriptInUnit(readFileSync(file, 'utf8')),
     isActive: async () => (await outputOf(env, ['systemctl', '--user', 'is-active', unit])) !== null,
     startsAt: async () => ((await lingers()) ? 'boot' : 'login'),
     check: () => {
@@ -74,3 +75,6 @@ WantedBy=default.target
 /** Quotes a path, so that systemd reads it as one argument. */
 const escaped = (path: string): string =>
   `"${path.replaceAll(/[\\"]/g, '\\$&').replaceAll('%', '%%').replaceAll('$', '$$$$')}"`;
+
+export const scriptInUnit = (text: string): string | null =>
+  /^ExecStart=\/bin\/sh "(.*)"$/m.exec(text)?.[1]?.replaceAll(/\\([\\"])|%(%)|\$(\$)/g, '$1$2$3') ?? null;
