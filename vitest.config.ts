@@ -17,7 +17,7 @@ const slow = [
     (folder) => `test/${folder}/**/*.test.ts`,
   ),
   'test/cli/{run,process,follow,logs}.test.ts',
-  'test/cli/start/{background,removed}.test.ts',
+  'test/cli/start/{background,removed,systems}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
   'test/peer/network/processes.test.ts',
   'test/scripts/demo.test.ts',

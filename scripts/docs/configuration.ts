@@ -60,6 +60,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   config: 'Your settings.',
   lastOptions: 'The options of the last `peer start`, for the next one. `config.json` wins over them.',
   paused: 'Exists from `peer pause` to `peer resume`.',
+  hadSandbox: 'Exists once the peer has had a [sandbox](sandbox.md#if-it-does-not-start). `--sandbox off` removes it.',
   log: 'The log of a peer that was started with `--background`.',
   apiToken: 'The token of the [HTTP API](api.md). Whoever has it can submit tasks. Delete it to get a new one.',
   told: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',

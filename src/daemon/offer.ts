@@ -2,6 +2,7 @@ import { accountOf } from '../agents/executors/account.ts';
 import type { ChosenAgent, ChosenAgents, NoneChosen, Reviewer } from '../agents/executors/choose.ts';
 import type { Catalogue } from '../agents/specialists/catalogue.ts';
 import type { Agent, CoreConfig } from '../peer/core/step/io.ts';
+import type { Problem } from '../peer/problems.ts';
 import type { Sandboxes } from '../sandbox/sandbox.ts';
 
 /** What this PC offers to the tasks of the mesh. */
@@ -11,6 +12,8 @@ export interface Offer {
   readonly reviewing: Reviewer | null;
   readonly catalogue: Catalogue;
   readonly sandboxes: Sandboxes;
+  /** Why it offers nothing until a person acts, and the peer starts again. */
+  readonly problems: readonly Problem[];
 }
 
 /** What the other peers hear of the agents of this PC. */

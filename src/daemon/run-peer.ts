@@ -19,6 +19,7 @@ import { socketPath } from '../peer/home/socket.ts';
 import type { PeerService } from '../peer/service.ts';
 import { keepOwnFiles } from '../sandbox/processes/own-files.ts';
 import type { Check } from './checks/finding.ts';
+import { rememberSandbox } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { openCostBook } from './cost-book.ts';
 import { openHttp, pageLinks, tokenPlace, warnOfOpenApi } from './http-api.ts';
@@ -105,6 +106,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
     crash(error),
   );
   if (!isAlone) await restorePause(service, home, log);
+  if (!isAlone) await rememberSandbox(home, options.sandbox, offer);
   await keepOptions(home, flags);
   open.defer(keepNewNames(home, service));
   await keepOwnFiles(join(home.scratch, 'program'));

@@ -75,6 +75,7 @@ export async function startService(
     host,
     executor: await announced(chosen),
     sandbox: options.sandboxes.name,
+    startProblems: options.problems,
     noGitHub: () => loginTrouble(gitHubSettings(env).login),
     network,
     ...(rollout && { programs: rollout }),

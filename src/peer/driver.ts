@@ -47,6 +47,7 @@ export interface DriverParts {
   readonly programs: Files | undefined;
   /** Absent: the usual one. */
   readonly allowance?: Allowance | undefined;
+  readonly startProblems?: readonly Problem[];
   readonly log: Log;
   /** The process must end: a disk write failed, or a bug was found. */
   readonly onFatal: (error: unknown) => void;
@@ -144,7 +145,8 @@ export class Driver implements Omit<PeerService, 'copies'> {
 
   problems(): readonly Problem[] {
     const obstacles = this.#copyWatch.added(this.#parts.network.obstacles());
-    return problemsOf(this, { isRefused: this.#isRefused, obstacles, slowed: this.#allowances.slowed() });
+    const found = problemsOf(this, { isRefused: this.#isRefused, obstacles, slowed: this.#allowances.slowed() });
+    return [...(this.#parts.startProblems ?? []), ...found];
   }
 
   command(given: Command): Promise<Reply> {

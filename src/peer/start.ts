@@ -12,6 +12,7 @@ import type { CoreConfig, MeshState } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import { Driver, type Log, readClocks } from './driver.ts';
 import type { Files, Network } from './network/network.ts';
+import type { Problem } from './problems.ts';
 import type { Restored } from './restore.ts';
 import { type AskForReview, Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
@@ -48,6 +49,8 @@ export interface PeerOptions
   readonly programs?: Files;
   /** What each other member may use of this peer's time. Default: enough for any healthy one. */
   readonly allowance?: Allowance;
+  /** Found before the start. They last as long as this peer. */
+  readonly startProblems?: readonly Problem[];
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /** A disk write failed or a bug was found. The process must end, because it cannot keep its promises. */
@@ -60,7 +63,7 @@ export interface PeerOptions
  */
 export async function startPeer(options: PeerOptions): Promise<PeerService> {
   const { identity, mesh, network, store, restored, agents: startAgents, checkpoints, programs, ...others } = options;
-  const { log, onFatal, keepMesh, ...more } = others;
+  const { log, onFatal, keepMesh, startProblems = [], ...more } = others;
   const { stored, tasks, incarnation } = restored;
   const { peer: self, sign, verify } = identity;
   try {
@@ -102,7 +105,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     for (const { peer, addresses } of stored.peers)
       if (core.standing(peer) === 'member') network.addPeer(peer, addresses);
     const parts = { core, mesh, keepMesh, network, store, agents, verify, copies, reviews, programs, log, onFatal };
-    const driver: Driver = new Driver({ ...parts, allowance: options.allowance });
+    const driver: Driver = new Driver({ ...parts, startProblems, allowance: options.allowance });
     await driver.start();
     return Object.assign(driver, { copies });
   } catch (error) {

@@ -9,19 +9,17 @@ export const kernelSetting: ReadSetting = async (name) => {
   return text?.trim() ?? null;
 };
 
-/**
- * Kernel settings that make bubblewrap fail: the name, the bad value, the good value and an alternative fix. Changing
- * one needs root, once.
- */
+/** Both last over a restart. */
+const profileFix =
+  'give bubblewrap alone a profile in /etc/apparmor.d, as docs/sandbox.md shows under "If it does not start"';
+const settingFix = (line: string): string =>
+  `\`echo ${line} | sudo tee -a /etc/sysctl.d/60-userns.conf && sudo sysctl --system\``;
+
+/** Kernel settings that make bubblewrap fail: the name, the bad value and the fix. */
 const switches = [
-  [
-    'kernel.apparmor_restrict_unprivileged_userns',
-    '1',
-    '0',
-    ', or give bwrap an AppArmor profile that allows `userns`',
-  ],
-  ['kernel.unprivileged_userns_clone', '0', '1', ''],
-  ['user.max_user_namespaces', '0', '10000', ''],
+  ['kernel.apparmor_restrict_unprivileged_userns', '1', profileFix],
+  ['kernel.unprivileged_userns_clone', '0', settingFix('kernel.unprivileged_userns_clone=1')],
+  ['user.max_user_namespaces', '0', settingFix('user.max_user_namespaces=10000')],
 ] as const;
 
 /** Docker and Podman each leave one of these files in a container. */
@@ -40,9 +38,9 @@ export async function whyNot(
       .split('\n')
       .at(-1)
       ?.replace(/^bwrap: /, '') ?? '';
-  for (const [name, bad, good, or] of switches) {
+  for (const [name, bad, fix] of switches) {
     if ((await setting(name)) === bad) {
-      return `this system forbids user namespaces (${name} is ${bad}): \`sudo sysctl -w ${name}=${good}\`${or}`;
+      return `this system forbids user namespaces (${name} is ${bad}): ${fix}`;
     }
   }
   const fix = inContainer

@@ -31,10 +31,15 @@ it.each([
     'bwrap: setting up uid map: Permission denied',
     'kernel.apparmor_restrict_unprivileged_userns',
     '1',
-    /=0`, or give bwrap/,
+    /bubblewrap alone a profile in \/etc\/apparmor\.d/,
   ],
-  ['bwrap: No permissions to create new namespace', 'kernel.unprivileged_userns_clone', '0', /userns_clone=1`$/],
-  ['bwrap: Creating new namespace failed', 'user.max_user_namespaces', '0', /max_user_namespaces=10000`$/],
+  [
+    'bwrap: No permissions to create new namespace',
+    'kernel.unprivileged_userns_clone',
+    '0',
+    /userns_clone=1 .*sysctl\.d/,
+  ],
+  ['bwrap: Creating new namespace failed', 'user.max_user_namespaces', '0', /namespaces=10000 .*sysctl\.d/],
   ['bwrap: something else', '', '', /does not work here: something else: try/],
 ])('after "%s", the reason names the fix', async (said, name, value, expected) => {
   expect(await whyNot(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), false)).toMatch(expected);

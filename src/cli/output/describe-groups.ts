@@ -5,6 +5,7 @@ import type { TaskJson } from '../../facts/task-json.ts';
 import { type Names, partsOf } from '../../facts/task-text.ts';
 import { titlesOf } from '../../facts/titles.ts';
 import { whyItWaits } from '../../facts/why-it-waits.ts';
+import type { PeersJson } from '../../peer/control/shapes.ts';
 import { notesBelow } from './describe-tasks.ts';
 import { inParts, table } from './table.ts';
 
@@ -73,3 +74,10 @@ function helpFor(tasks: readonly TaskJson[], columns: number | null): readonly s
   ];
   return help.length === 0 ? [] : [[...help, '`peer task TASK` says more'].join('; ')];
 }
+
+/** Whether a problem stops work until a person acts. These stand under "Needs you". */
+export const isAlert = ({ type }: PeersJson['problems'][number]): boolean =>
+  type === 'watch' || type === 'sandbox-gone';
+
+export const alertsOf = ({ problems }: Pick<PeersJson, 'problems'>): readonly string[] =>
+  problems.filter(isAlert).map(({ text }) => printable(text));

@@ -6,8 +6,8 @@ import type { TaskJson } from '../../facts/task-json.ts';
 import { costText, isForked, namesOf } from '../../facts/task-text.ts';
 import type { StatusJson } from '../../peer/control/json.ts';
 import { usdText } from '../../protocol/values/money.ts';
-import { describeGroups } from './describe-groups.ts';
-import { quotaLine, stoppedWatches, watchLine } from './describe-watches.ts';
+import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
+import { quotaLine, watchLine } from './describe-watches.ts';
 import { inParts, table, wrapLines } from './table.ts';
 
 /** What `peer status` prints. `columns` is the terminal's width, or null without a terminal. Pure. */
@@ -37,7 +37,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     agentNotes(status.peers, nowMs),
     sandboxNote(status.peers),
     twiceNote(status.tasks),
-    [describeGroups(status.tasks, namesOf(status), nowMs, columns, stoppedWatches(status))],
+    [describeGroups(status.tasks, namesOf(status), nowMs, columns, alertsOf(status))],
   );
   // The tables fit already.
   return wrapLines(text, columns);
@@ -46,7 +46,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
 /** Says if the peer of this PC is not running, or explains why it sees no others. */
 function problemNotes({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
   if (peers.every(({ self }) => !self)) return ['the peer of this PC is not running: `peer start` starts it'];
-  const others = problems.filter(({ type }) => type !== 'watch');
+  const others = problems.filter((problem) => !isAlert(problem));
   if (others.length > 0) return others.map(({ text }) => `problem: ${printable(text)}`);
   if (peers.length > 1 || lost.length > 0) return [];
   const hasMetOthers = Object.keys(names).some((one) => one !== peer);

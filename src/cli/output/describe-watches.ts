@@ -1,5 +1,4 @@
 import { ago, localTime, nameText, printable } from '../../base/console-text.ts';
-import type { PeersJson } from '../../peer/control/shapes.ts';
 import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watch-shapes.ts';
 import { usdText } from '../../protocol/values/money.ts';
 import { inParts, table, wrapLines } from './table.ts';
@@ -84,7 +83,3 @@ export function describeWatched({ watch, backlog, notes }: WatchReply): string {
     `on each PC, \`peer doctor --repo ${printable(watch.repository)}\` tries its install and tests for free`,
   ].join('\n');
 }
-
-/** Why labels start no work now. These stand under "Needs you". */
-export const stoppedWatches = ({ problems }: Pick<PeersJson, 'problems'>): readonly string[] =>
-  problems.flatMap(({ type, text }) => (type === 'watch' ? printable(text) : []));

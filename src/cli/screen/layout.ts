@@ -1,6 +1,6 @@
 import { wrap } from '../../base/width.ts';
 import { headings } from '../../facts/groups.ts';
-import { stoppedWatches } from '../output/describe-watches.ts';
+import { alertsOf } from '../output/describe-groups.ts';
 import type { State } from './state.ts';
 
 /** How the overview is divided. In a wide terminal the story is beside the lists, otherwise below them. */
@@ -26,7 +26,7 @@ const tasksShare = 2 / 3;
 const leastStory = 4;
 
 export function layoutOf({ columns, rows, pane, peerRows, taskRows, mesh }: LayoutInput): Layout {
-  const [first, ...more] = stoppedWatches(mesh);
+  const [first, ...more] = alertsOf(mesh);
   const alert = `${headings.person}: ${first}${more.length === 0 ? '' : ` (and ${more.length} more)`}`;
   const alerts = first === undefined ? [] : wrap(alert, Math.min(columns, leastListWidth) - 2);
   const room = Math.max(2, rows - fixedRows - alerts.length);

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import {
   type ChosenAgents,
   chooseAgents,
@@ -23,6 +24,7 @@ import { readIdentity } from '../../peer/home/identity.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { keptName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
+import { problemText as problemLine } from '../../peer/problems.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxes, type Sandboxes } from '../../sandbox/sandbox.ts';
 import { sharing } from '../../sandbox/sharing.ts';
@@ -33,6 +35,7 @@ import { missingSpecialistNote } from '../specialists.ts';
 import { type StartFlags, type StartOptions, startOptions } from '../start-options.ts';
 import { webhookSecret } from '../watching/webhooks.ts';
 import { bad, type Check, type Finding, good, warning } from './finding.ts';
+import { noAgents } from './lost-sandbox.ts';
 
 export interface StartReport {
   readonly checks: readonly Check[];
@@ -107,8 +110,10 @@ async function offerOf(plan: Planned, run: Run): Promise<Omit<Offer, 'catalogue'
   await run('addresses', () => addresses(plan));
   const chosen = await run('executor', () => agents(plan));
   const reviewing = await run('review', () => reviewer(plan));
-  const sandboxes = await run('sandbox', () => sandbox(plan));
-  return chosen && sandboxes && { chosen, reviewing, sandboxes };
+  const confinement = await run('sandbox', () => sandbox(plan));
+  if (chosen === null || confinement === null) return null;
+  if (confinement.problems.length > 0) return { chosen: noAgents, reviewing: null, ...confinement };
+  return { chosen, reviewing, ...confinement };
 }
 
 /** These errors say what to do. Any other one is a fault of the program. */
@@ -198,18 +203,25 @@ async function reviewer({ context, options, prices }: Planned): Promise<Found<Re
   ];
 }
 
-async function sandbox({ context, home, flags, options }: Planned): Promise<Found<Sandboxes>> {
+async function sandbox(plan: Planned): Promise<Found<Pick<Offer, 'sandboxes' | 'problems'>>> {
+  const { context, home, flags, options, isAlone } = plan;
   const { sandbox: mode, allowHosts } = options;
   const opened = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
   const share = (sandboxes: Sandboxes): Promise<Sandboxes> => sharing(sandboxes, options, context.env);
-  if (opened.type === 'sandbox') return [[good(opened.sandboxes.name ?? '')], await share(opened.sandboxes)];
+  if (opened.type === 'sandbox')
+    return [[good(opened.sandboxes.name ?? '')], { sandboxes: await share(opened.sandboxes), problems: [] }];
   const sandboxes = await share(noSandboxes);
-  if (mode !== 'require') return [[warning(`agents can read what you can: ${opened.reason}`)], sandboxes];
+  if (mode === 'auto' && existsSync(home.hadSandbox)) {
+    const problem = { type: 'sandbox-gone', reason: opened.reason } as const;
+    return [[(isAlone ? bad : warning)(problemLine(problem))], { sandboxes, problems: [problem] }];
+  }
+  const none = { sandboxes, problems: [] };
+  if (mode !== 'require') return [[warning(`agents can read what you can: ${opened.reason}`)], none];
   const isFlag = flags.sandbox !== undefined;
   const text = isFlag
     ? `no sandbox: ${opened.reason}; or start with --sandbox auto`
     : `${await settingPlace(home, ['sandbox'])}: "sandbox" requires one: ${opened.reason}`;
-  return [[bad(text)], sandboxes];
+  return [[bad(text)], none];
 }
 
 /** Without an error for a malformed file, agents would work with another prompt or more tools. */

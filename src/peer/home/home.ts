@@ -21,6 +21,8 @@ export interface Home {
   readonly lastOptions: string;
   /** Exists while a person wants no new tasks on this PC. */
   readonly paused: string;
+  /** Exists once a peer has started with a sandbox, until a person switches it off. */
+  readonly hadSandbox: string;
   /** The log of a peer in the background. */
   readonly log: string;
   readonly apiToken: string;
@@ -88,6 +90,7 @@ export function locateHome(env: Environment): Home {
     config: join(folder, 'config.json'),
     lastOptions: join(folder, 'last-options.json'),
     paused: join(folder, 'paused'),
+    hadSandbox: join(folder, 'had-sandbox'),
     log: join(folder, 'peer.log'),
     apiToken: join(folder, 'api-token'),
     told: join(folder, 'notifications.json'),
