@@ -26,7 +26,13 @@ const slow = [
 /** Tests that start whole meshes (`npm run test:e2e`), containers, or other people's programs. */
 const others = [
   ...['test/e2e/**', 'test/chaos/**', 'test/fuzz/**', 'test/soak/**', 'test/docs/commands.test.ts'],
-  ...['test/containers/podman.test.ts', 'test/claude-code/**', 'test/codex/**', 'test/acp/**'],
+  ...[
+    'test/containers/podman.test.ts',
+    'test/claude-code/**',
+    'test/codex/**',
+    'test/sandbox-runtime/**',
+    'test/acp/**',
+  ],
 ];
 
 /**

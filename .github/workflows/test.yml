@@ -30,9 +30,11 @@ jobs:
         if: runner.os == 'Linux'
         run: |
           sudo apt-get update
-          sudo apt-get install -y bubblewrap
+          sudo apt-get install -y bubblewrap socat ripgrep
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm ci
       - run: npm test
+      - run: npm run test:sandbox-runtime
+        if: ${{ !cancelled() }}
       - run: npm run demo
         if: ${{ !cancelled() }}

@@ -107,10 +107,10 @@ export class Checkout {
     return { lent, steps };
   }
 
-  /** Without a sandbox, package managers use the person's own caches, and each clone has another path. */
+  /** An installation contains the path of its clone, so a copy works only where each clone gets the same path. */
   async #warm(mayKeep: boolean): Promise<Warm | null> {
-    const { warm: cache, repository, places } = this.#options;
-    if (cache === null || !this.shell.isConfined) return null;
+    const { warm: cache, repository, places, sandbox } = this.#options;
+    if (cache === null || sandbox.isInPlace === true) return null;
     const path = [...this.toolchain.folders, ...(process.env.PATH ?? '').split(delimiter)];
     const programs = await Promise.all(['node', 'python3', 'ruby'].map((name) => identityOf(name, path)));
     const circumstances = JSON.stringify([programs, this.#lent]);

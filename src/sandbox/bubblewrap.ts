@@ -11,10 +11,11 @@ import { fillHome } from './files/private-home.ts';
 import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
 import { toolchainsIn, toolsOn } from './files/tools.ts';
-import { bound, type Mount, mountArgs, realOf, visibleFiles } from './files/visible-files.ts';
+import { bound, isIn, type Mount, mountArgs, realOf, sourcesOf, visibleFiles } from './files/visible-files.ts';
 import { innerFlags, innerShell, innerShellText, innerUserShell, loginMounts, usersText } from './inner-shell.ts';
 import { AllowList } from './network/allow-list.ts';
-import { type DeniedError, type Lookup, textOf } from './network/dial.ts';
+import { Denials } from './network/denials.ts';
+import { type Lookup, textOf } from './network/dial.ts';
 import { Gateway, type GatewayOptions } from './network/gateway.ts';
 import { NetworkNamespace } from './network/namespace.ts';
 import { buildToolVariables, proxyVariableNames, proxyVariables } from './network/proxy-variables.ts';
@@ -58,15 +59,12 @@ const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [
 /** For a missing program, a shell ends with the usual code 127, and bubblewrap with 1. */
 const launcher = ['/bin/sh', '-c', 'exec "$@"', 'sh'];
 
-const mostDenials = 50;
-
 /** The sandbox of one attempt. Its commands share a home, /tmp and a network, whose only way out is the `Gateway`. */
 export class Bubblewrap implements Sandbox {
   readonly name = 'bubblewrap';
   readonly #parts: BubblewrapParts;
   readonly #onDenied: OnDenied;
-  readonly #reported = new Set<string>();
-  readonly #blocked = new Set<string>();
+  readonly #denials: Denials;
   /** Finding the mounts takes a tenth of a second, so it begins at once. */
   readonly #commonMounts = nextTurn().then(commonMounts);
   /** Keyed by the sandbox's own folder. */
@@ -76,6 +74,7 @@ export class Bubblewrap implements Sandbox {
   constructor(parts: BubblewrapParts, onDenied: OnDenied) {
     this.#parts = parts;
     this.#onDenied = onDenied;
+    this.#denials = new Denials(onDenied);
     // The first command reports the error.
     this.#commonMounts.catch(() => {});
   }
@@ -83,7 +82,7 @@ export class Bubblewrap implements Sandbox {
   async confine(command: SupervisedCommand, needs: Needs, places: Places): Promise<SupervisedCommand> {
     const { program, nsenter, personHome, peerHome } = this.#parts;
     checkProgram(basename(program), program);
-    this.#blocked.clear();
+    this.#denials.startCommand();
     const prepared = await this.#prepare(places);
     const gateway = await this.#openGateway(prepared.allowing);
     const { own, shared } = await proxiesFor(needs, gateway);
@@ -114,6 +113,7 @@ export class Bubblewrap implements Sandbox {
     const inherited = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
     return {
       ...command,
+      visible: sourcesOf(mounts),
       file: nsenter,
       args: [...gateway.namespace.entry, program, ...options, '--', ...launcher, command.file, ...command.args],
       env: {
@@ -132,7 +132,7 @@ export class Bubblewrap implements Sandbox {
   }
 
   blockedHosts(): readonly string[] {
-    return [...this.#blocked];
+    return this.#denials.blockedHosts();
   }
 
   async close(): Promise<void> {
@@ -182,7 +182,7 @@ export class Bubblewrap implements Sandbox {
       bubblewrap,
       allowing,
       lookup,
-      onDenied: (what, denied) => this.#report(what, denied),
+      onDenied: (what, denied) => this.#denials.report(what, denied),
     });
     return this.#gateway;
   }
@@ -213,17 +213,7 @@ export class Bubblewrap implements Sandbox {
     const args = [...flags, ...nestingFlags, ...mountArgs(await this.#commonMounts), '--', ...inner];
     return !(await run(program, args)).failed;
   }
-
-  /** Reports each target once, because agents try again and again. */
-  #report(what: string, { message, entry }: DeniedError): void {
-    if (this.#blocked.size < mostDenials) this.#blocked.add(entry);
-    if (this.#reported.has(what) || this.#reported.size >= mostDenials) return;
-    this.#reported.add(what);
-    this.#onDenied(`${what}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`);
-  }
 }
-
-const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
 
 /**
  * Opens the network for a command. Returns its `own` proxy variables, and the `shared` ones of what it starts. Usually

@@ -55,6 +55,8 @@ export interface LoginNeeds {
 /** Confines everything that an agent starts to the attempt's own files and the allowed hosts. Used for one attempt. */
 export interface Sandbox {
   readonly name: string;
+  /** It mounts nothing: each clone keeps its own path, and there is no `innerShell`. */
+  readonly isInPlace?: boolean;
   /**
    * Returns the same command, confined to `places` and `needs`. It can leave files only in their writable folders, and
    * its home is private.
@@ -79,17 +81,20 @@ export type OnDenied = (detail: string) => void;
 export interface Sandboxes {
   /** Null if agents are not confined. */
   readonly name: string | null;
+  /** See `Sandbox`. */
+  readonly isInPlace?: boolean;
   open(onDenied: OnDenied): Sandbox;
 }
 
 export const noSandbox: Sandbox = {
   name: 'none',
+  isInPlace: true,
   confine: async (command) => command,
   pathOf: (path) => path,
   blockedHosts: () => [],
   close: async () => {},
 };
-export const noSandboxes: Sandboxes = { name: null, open: () => noSandbox };
+export const noSandboxes: Sandboxes = { name: null, isInPlace: true, open: () => noSandbox };
 
 /** The command cannot be confined here. The message names what is missing. */
 export class SandboxError extends Error {

@@ -1,6 +1,7 @@
 import { access, readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { isIn } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
 import type { Sandboxes } from './sandbox.ts';
@@ -24,11 +25,12 @@ export async function sharing(sandboxes: Sandboxes, shared: Shared, env: Environ
   const paths = shared.allowPaths.map((path) => path.replace(/^~(?=\/)/, homedir()));
   const readable = await existing([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
   return {
-    name: sandboxes.name,
+    ...sandboxes,
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
       return {
         name: sandbox.name,
+        isInPlace: sandbox.isInPlace === true,
         confine: (command, needs, places) =>
           sandbox.confine(
             { ...command, env: { ...Object.fromEntries(passed), ...command.env }, limits: shared.limits },
@@ -55,10 +57,6 @@ async function existing(paths: readonly string[]): Promise<readonly string[]> {
   return found.filter((path) => path !== null);
 }
 
-/** What bubblewrap's arguments let an agent see. */
-const shownBy = (args: readonly string[]): readonly string[] =>
-  args.filter((_, index) => /^--(?:ro-)?bind$/.test(args[index - 1] ?? ''));
-
 /** What only a person may decide to show: the output may come from a program that a stranger wrote. */
 const keysAtHome = [
   ...['.ssh', '.gnupg', '.netrc', '.git-credentials', '.config/gh', '.npmrc', '.pypirc', '.docker'],
@@ -73,21 +71,18 @@ const pathsIn = (line: string, folder: string): readonly string[] =>
     .flatMap((rest) => /^[^\s:;,'"`()<>]*[^\s:;,'"`()<>.]/.exec(rest) ?? [])
     .map((name) => join(folder, name));
 
-const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
-
 /** Says which file of the person's home the sandbox hides, if the agent's output names one. */
-export async function hiddenAtHome(output: readonly string[], args: readonly string[]): Promise<string | null> {
-  const path = await hiddenPathIn(output, args);
+export async function hiddenAtHome(output: readonly string[], visible: readonly string[]): Promise<string | null> {
+  const path = await hiddenPathIn(output, visible);
   return path && `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
 }
 
-/** The first file of the person's home that the output names and the sandbox hides. `args` are bubblewrap's. */
-export async function hiddenPathIn(output: readonly string[], args: readonly string[]): Promise<string | null> {
+/** The first file of the person's home that the output names and the sandbox hides. */
+export async function hiddenPathIn(output: readonly string[], visible: readonly string[]): Promise<string | null> {
   const home = homedir();
-  const shown = shownBy(args);
   const keys = keysAtHome.map((name) => join(home, name));
   // Of a folder that the agent sees in part, the output may name that part.
-  const isHidden = (path: string): boolean => !shown.some((one) => isIn(path, one) || isIn(one, path));
+  const isHidden = (path: string): boolean => !visible.some((one) => isIn(path, one) || isIn(one, path));
   const named = output.flatMap((line) => pathsIn(line, home));
   const [path] = await existing(
     named.filter((one) => isHidden(one) && !keys.some((key) => isIn(one, key) || isIn(key, one))),
@@ -97,15 +92,15 @@ export async function hiddenPathIn(output: readonly string[], args: readonly str
 
 /**
  * Says which files beside an agent's own program the sandbox hides, and how to fix it: `main.py` may import
- * `helper.py`. Null if it hides none. `args` are bubblewrap's arguments.
+ * `helper.py`. Null if it hides none.
  */
-export async function hiddenBeside(programs: readonly string[], args: readonly string[]): Promise<string | null> {
+export async function hiddenBeside(programs: readonly string[], visible: readonly string[]): Promise<string | null> {
   for (const program of programs) {
     if (!(await stat(program).catch(() => null))?.isFile()) continue;
     const folder = dirname(program);
     const hidden = (await readdir(folder)).filter((name) => name !== basename(program));
     const named = hidden.slice(0, 3).join(', ');
-    if (hidden.length === 0 || shownBy(args).some((one) => isIn(folder, one))) continue;
+    if (hidden.length === 0 || visible.some((one) => isIn(folder, one))) continue;
     return `the sandbox hides what lies beside ${program} (${named}): if the agent needs it, add "${folder}" to allowPaths in config.json`;
   }
   return null;

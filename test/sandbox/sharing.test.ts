@@ -61,9 +61,9 @@ it('files beside the agent’s program that the sandbox hides are reported, unti
   writeFileSync(main, '');
   expect(await hiddenBeside([main], [])).toBeNull();
   writeFileSync(helper, '');
-  const hidden = await hiddenBeside([main], ['--ro-bind', main, main]);
+  const hidden = await hiddenBeside([main], [main]);
   expect(hidden).toContain(`(helper.py): if the agent needs it, add "${folder}" to allowPaths in config.json`);
-  expect(await hiddenBeside([main], ['--ro-bind', folder, folder])).toBeNull();
+  expect(await hiddenBeside([main], [folder])).toBeNull();
 });
 
 it('a file at home that the agent could not open is named, unless the agent sees it or a part of it', async () => {
@@ -74,9 +74,9 @@ it('a file at home that the agent could not open is named, unless the agent sees
   const advice = (path: string): string =>
     `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
   const output = [`${work}/run.sh: 2: cannot open ${rc}: No such file`];
-  const binds = ['--bind', work, work];
+  const binds = [work];
   expect(await hiddenAtHome(output, binds)).toBe(advice(rc));
-  expect(await hiddenAtHome(output, [...binds, '--ro-bind', rc, rc])).toBeNull();
+  expect(await hiddenAtHome(output, [...binds, rc])).toBeNull();
   // As little as possible, and never the keys of the person.
   const own = join(folder, '.config/agent/rc');
   expect(await hiddenAtHome([`no "${own}".`], binds)).toBe(advice(own));

@@ -64,6 +64,7 @@ export class AgentRuns {
       limits: this.#limitsFor(executor, maxMs),
       seenCwd: sandbox.pathOf(own.cwd, places),
       isConfined: sandbox.name !== noSandbox.name,
+      isInPlace: sandbox.isInPlace === true,
       mark: this.mark(),
     };
     const [clock, startedAt] = [new AwakeClock(), performance.now()];

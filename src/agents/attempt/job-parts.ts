@@ -61,7 +61,7 @@ export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
   return {
     ...all,
     mirrors,
-    workspaces: new Workspaces(home, mirrors, fateOf, all.sandboxes.name !== null),
+    workspaces: new Workspaces(home, mirrors, fateOf, all.sandboxes.isInPlace !== true),
     access: new Access(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
     warm: new WarmCache(home, freeBytes),

@@ -51,8 +51,8 @@ export class CommandExecutor implements Executor {
     if (missing !== null) return missing;
     const outcome = outcomeOf(exit, limits, tail.all);
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
-    const missed = await hiddenAtHome(tail.all, confined.args);
-    const hidden = missed ?? (await hiddenBeside(readable, confined.args));
+    const missed = await hiddenAtHome(tail.all, confined.visible ?? []);
+    const hidden = missed ?? (await hiddenBeside(readable, confined.visible ?? []));
     if (hidden !== null) onEvent({ type: 'output', line: `[mesh] ${hidden}`, stream: 'stderr' });
     return missed === null ? outcome : { ...outcome, reason: `${missed}; ${outcome.reason}` };
   }

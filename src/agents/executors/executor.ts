@@ -50,6 +50,8 @@ export interface ExecutorContext {
   readonly confine: Confine;
   /** Whether `confine` puts commands into a sandbox. */
   readonly isConfined: boolean;
+  /** See `Sandbox`. */
+  readonly isInPlace?: boolean;
   /** The agent's working folder: its clone, or the task's folder in it. */
   readonly cwd: string;
   /** Where a confined command sees `cwd`. */

@@ -45,7 +45,7 @@ export async function rehearseRepository(context: Context, repo: string, flags: 
   const sandboxes = await sharing(isConfined ? opened.sandboxes : noSandboxes, options, env);
   const sandbox = sandboxes.open((detail) => err(`  ${printable(detail)}`));
   await mkdir(home.scratch, { recursive: true, mode: 0o700 });
-  const scratch = isConfined ? home.scratch : await runningFolder(home.folder, 'rehearsals', home.scratch);
+  const scratch = sandbox.isInPlace ? await runningFolder(home.folder, 'rehearsals', home.scratch) : home.scratch;
   const stop = new AbortController();
   const onSignal = (): void => stop.abort(usageError('the rehearsal was stopped'));
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
@@ -68,7 +68,7 @@ export async function rehearseRepository(context: Context, repo: string, flags: 
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     await sandbox.close();
-    if (!isConfined) await removeIfEmpty(scratch);
+    if (sandbox.isInPlace) await removeIfEmpty(scratch);
   }
 }
 

@@ -47,14 +47,14 @@ const purpose = 'attempts';
 /** The folders of this PC's attempts, in `work` in the peer's home. Without a sandbox, see `visibleFolder`. */
 export class Workspaces {
   readonly #home: string;
-  readonly #isConfined: boolean;
+  readonly #movesClones: boolean;
   readonly #folder: string;
   readonly #mirrors: Mirrors;
   readonly #fateOf: (task: TaskId) => Fate;
 
-  constructor(home: string, mirrors: Mirrors, fateOf: (task: TaskId) => Fate, isConfined = true) {
+  constructor(home: string, mirrors: Mirrors, fateOf: (task: TaskId) => Fate, movesClones = true) {
     this.#home = home;
-    this.#isConfined = isConfined;
+    this.#movesClones = movesClones;
     this.#folder = join(home, 'work');
     this.#mirrors = mirrors;
     this.#fateOf = fateOf;
@@ -100,7 +100,7 @@ export class Workspaces {
     const { task, attempt, remote, signal } = request;
     const mirror = await this.#mirrors.refresh(remote, startBranchOf(task.body), signal);
     const name = `${shortTask(task.id)}-${attempt}`;
-    const folder = this.#isConfined ? this.#folder : await runningFolder(this.#home, purpose, this.#folder);
+    const folder = this.#movesClones ? this.#folder : await runningFolder(this.#home, purpose, this.#folder);
     const root = join(folder, name);
     await removeFolder(root);
     try {

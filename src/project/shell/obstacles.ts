@@ -30,12 +30,12 @@ export class ObstacleFinder {
     if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < mostClues) this.#linesWithPaths.push(text);
   }
 
-  /** `args` are the sandbox's, and `ownHome` is what it shows in the place of the person's home. */
-  async find(args: readonly string[], ownHome: string): Promise<Obstacle | null> {
+  /** `visible` is what the sandbox shows, and `ownHome` is what it shows in the place of the person's home. */
+  async find(visible: readonly string[], ownHome: string): Promise<Obstacle | null> {
     const [host] = this.#hosts;
     const listening = this.#ports.size === 0 ? [] : await listeningPorts();
     const port = [...this.#ports].find((one) => listening.includes(one));
-    const path = await hiddenPathIn(this.#linesWithPaths, args);
+    const path = await hiddenPathIn(this.#linesWithPaths, visible);
     // Compilers name files in their caches, which the person has too.
     const isHidden = path !== null && !existsSync(join(ownHome, path.slice(this.#home.length)));
     const found: readonly (Obstacle | false)[] = [

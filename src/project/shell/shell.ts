@@ -152,7 +152,7 @@ export class Shell {
             code: exit.type === 'exited' ? exit.code : null,
             tail: tail.text,
             failures: failures.end(),
-            obstacle: this.isConfined ? await obstacles.find(confined.args, homeIn(places)) : null,
+            obstacle: this.isConfined ? await obstacles.find(confined.visible ?? [], homeIn(places)) : null,
             suspect: blocked === undefined ? null : { code: 'blocked-host', subject: blocked },
           };
     onEvent({ type: 'ended', stage, command, tookMs: performance.now() - startedAt, failure, hasLeftServers });

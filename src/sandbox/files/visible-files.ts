@@ -35,6 +35,12 @@ export const visibleFiles = async (files: Visible): Promise<readonly Mount[]> =>
   ...(await Promise.all(files.writable.map((path) => bound('writable', path)))).flat(),
 ];
 
+/** The paths of this PC that the mounts show. */
+export const sourcesOf = (mounts: readonly Mount[]): readonly string[] =>
+  mounts.flatMap((mount) => ('source' in mount ? [mount.source] : []));
+
+export const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
+
 export const realOf = (path: string): Promise<string> => realpath(path).catch(() => path);
 const namesOf = async (path: string): Promise<readonly string[]> => [...new Set([await realOf(path), path])];
 

@@ -28,6 +28,8 @@ export interface SupervisedCommand {
   readonly mark: string;
   /** A file that becomes standard input. The peer may write to it. */
   readonly stdin: string;
+  /** What its sandbox shows of this PC's files. */
+  readonly visible?: readonly string[];
   /** Default: none. */
   readonly limits?: ProcessLimits;
   /** If the command succeeds, what it has started in the background runs on. The caller kills it by the mark. */

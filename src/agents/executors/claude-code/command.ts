@@ -96,7 +96,7 @@ export async function claudeCommand(context: ExecutorContext, cli: Cli, start: S
     turns: limits.turns,
     costUsd: isFree ? null : gate === null ? limits.costUsd : costLimitOf(limits),
     settings: {
-      ...cliSettings(isConfined && gate === null ? innerShell : null),
+      ...cliSettings(isConfined && !context.isInPlace && gate === null ? innerShell : null),
       hooks: approvals(tools, isConfined ? null : root),
     },
     options: [...access.options, ...(await personalOptions(context, folder))],
