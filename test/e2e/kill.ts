@@ -71,19 +71,23 @@ export class Killing implements AsyncDisposable {
 
   /** Submits issues from each peer in turn, until a task has the roles that the test needs. Cancels the other tasks. */
   async #withRoles(victim: Victim): Promise<readonly [Assigned, string]> {
+    const seen: string[] = [];
     for (let round = 0; round < 100; round += 1) {
       const assigned = await this.#submitted(this.#names[round % this.#names.length] ?? '');
       const found = victim(assigned);
       if (found !== null) return [assigned, found];
+      seen.push(`${assigned.submitter}/${assigned.leader}/${assigned.worker}`);
       await this.#scene.peer(assigned.submitter).cancel(assigned.task.id);
     }
-    throw new Error('no task had the roles that the test needs, in a hundred tries');
+    throw new Error(`no task had the roles that the test needs. Submitter/leader/worker: ${seen.join(' ')}`);
   }
 
   async #submitted(submitter: string): Promise<Assigned> {
     const issue = this.#issues.next().value ?? 0;
     const id = await this.#scene.submit(submitter, issue);
-    const isAssigned = ({ state, leader }: TaskJson): boolean => state === 'assigned' && leader !== null;
+    // I14: the roles are not final while the worker still leads.
+    const isAssigned = ({ state, leader, worker }: TaskJson): boolean =>
+      state === 'assigned' && leader !== null && leader !== worker;
     const task = await this.#scene.task(submitter, id, 'a worker', isAssigned);
     const nameOf = (peer: string | null): string => this.#scene.peer(peer ?? '').name;
     return { issue, task, submitter, leader: nameOf(task.leader), worker: nameOf(task.worker) };

@@ -75,7 +75,8 @@ export class CliRun {
   async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
     livenessChecks.delete(this.#death);
     if (!this.isOver) {
-      const ended = once(this.child, 'exit');
+      // A peer outlives its killed watchdog for a moment, and holds the same pipes until then.
+      const ended = once(this.child, 'close');
       this.signal('SIGCONT');
       this.signal(signal);
       await ended;
