@@ -74,7 +74,7 @@ export interface Sandbox {
 /** `Sandbox.confine` for one attempt's places. */
 export type Confine = (command: SupervisedCommand, needs: Needs) => Promise<SupervisedCommand>;
 
-/** Reports in one line what was denied to an agent, and the fix. */
+/** Reports in one line what the sandbox has denied or cannot hide, and the fix. */
 export type OnDenied = (detail: string) => void;
 
 /** What a peer uses to confine its agents. */

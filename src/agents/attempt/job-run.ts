@@ -182,7 +182,12 @@ export class JobRun {
 
   async #open({ executor, preflight: checked }: Means): Promise<Opened> {
     const opened = await openWorkspace({
-      ...{ ...this.#parts, job: this.#job, ...checked, event: this.#event, executor, signal: this.#signal },
+      ...this.#parts,
+      job: this.#job,
+      ...checked,
+      event: this.#event,
+      executor,
+      signal: this.#signal,
       say: (text) => this.#say(text),
     });
     this.#parts.access.lookAgain(this.#job.task.body.repository);
@@ -207,7 +212,12 @@ export class JobRun {
     await tests.setUp();
     this.#say(`the agent has started (${executor.name})`);
     const work = new WorkLoop({
-      ...{ ...parts, job: { ...this.#job, task }, executor, specialist, checkpointer, notes: this.notes },
+      ...parts,
+      job: { ...this.#job, task },
+      executor,
+      specialist,
+      checkpointer,
+      notes: this.notes,
       tests,
       sandbox: tests.checkout.sandbox,
       publishingNotes: [...means.preflight.notes, ...refusals],
@@ -259,7 +269,7 @@ export class JobRun {
   }
 
   #openSandbox(): Sandbox {
-    return this.#parts.sandboxes.open((detail) => this.#onEvent({ type: 'denied', tool: 'the network', detail }));
+    return this.#parts.sandboxes.open((line) => this.#say(line));
   }
 
   async #specialistFor({ clone }: Workspace): Promise<Specialist> {
@@ -274,7 +284,12 @@ export class JobRun {
   #checkpointerFor(workspace: Workspace, { session }: Executor): Checkpointer {
     const { files, checkpointEveryMs: everyMs } = this.#parts;
     return new Checkpointer({
-      ...{ job: this.#job, workspace, sessionKind: session, files, everyMs, report: this.#report },
+      job: this.#job,
+      workspace,
+      sessionKind: session,
+      files,
+      everyMs,
+      report: this.#report,
       heard: () => this.notes.known,
       whileStill: (read) => whileStill(new ProcessTree(this.#mark), read),
       note: (text) => this.#note(text),
@@ -355,7 +370,9 @@ export class JobRun {
 
   #publisher(forge: Forge): Publisher {
     return new Publisher({
-      ...{ job: this.#job, event: this.#event, forge },
+      job: this.#job,
+      event: this.#event,
+      forge,
       comments: () => this.notes.comments,
       grants: this.#grants,
       report: this.#report,

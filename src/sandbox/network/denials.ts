@@ -18,7 +18,9 @@ export class Denials {
     if (this.#blocked.size < mostDenials) this.#blocked.add(entry);
     if (this.#reported.has(what) || this.#reported.size >= mostDenials) return;
     this.#reported.add(what);
-    this.#onDenied(`${what}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`);
+    this.#onDenied(
+      `not allowed: the network, ${what}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`,
+    );
   }
 
   startCommand(): void {
