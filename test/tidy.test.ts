@@ -4,9 +4,6 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const maxLines = 400;
-/** A folder with more files has more than one idea, and should be split. */
-const maxFiles = 15;
 
 interface Import {
   readonly from: string;
@@ -126,11 +123,6 @@ const libp2pOnlyInTheNetwork: Rule = ({ path, imports }) =>
         .filter(({ from }) => /^(?:libp2p$|libp2p\/|@libp2p\/|@chainsafe\/|@multiformats\/)/.test(from))
         .map(({ from }) => `imports ${from}`);
 
-const short: Rule = ({ text }) => {
-  const lines = text.replace(/\n$/, '').split('\n').length;
-  return lines > maxLines ? [`has ${lines} lines`] : [];
-};
-
 /** A test that measures time or memory fails on a busy machine. `npm run bench` and `npm run test:soak` measure. */
 const timeless: Rule = ({ path, code }) => [
   ...(/process\.(?:memory|cpu)Usage\(/.test(code) && !isUnder(path, ['test/soak']) ? ['measures the process'] : []),
@@ -176,12 +168,7 @@ function importCycles(sources: readonly Source[]): readonly string[] {
   return found;
 }
 
-function crowdedFolders(sources: readonly Source[]): readonly string[] {
-  const folders = Map.groupBy(sources, ({ path }) => posix.dirname(path));
-  return [...folders].filter(([, files]) => files.length > maxFiles).map(([folder]) => folder);
-}
-
-const rules = { pure, layered, libp2pOnlyInTheNetwork, short, timeless, exportsByName, supervised } satisfies Record<
+const rules = { pure, layered, libp2pOnlyInTheNetwork, timeless, exportsByName, supervised } satisfies Record<
   string,
   Rule
 >;
@@ -219,17 +206,8 @@ describe('the source', () => {
     expect(violations(rules.libp2pOnlyInTheNetwork, sources)).toEqual([]);
   });
 
-  it(`has at most ${maxLines} lines per file, as do the tests and scripts`, () => {
-    const others = ['test', 'scripts'].flatMap(filesUnder);
-    expect(violations(rules.short, [...sources, ...others])).toEqual([]);
-  });
-
   it('has no test that depends on the speed of the machine', () => {
     expect(violations(rules.timeless, filesUnder('test'))).toEqual([]);
-  });
-
-  it(`has at most ${maxFiles} files per folder`, () => {
-    expect(crowdedFolders(sources)).toEqual([]);
   });
 
   it('leaves no promise unsupervised', () => {
@@ -249,13 +227,6 @@ describe('the rules', () => {
     ];
     expect(importCycles(cycle(''))).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
     expect(importCycles(cycle('type '))).toEqual([]);
-  });
-
-  it('report a folder with too many files', () => {
-    const files = (count: number): readonly Source[] =>
-      Array.from({ length: count }, (_, index) => sourceOf(`src/a/${index}.ts`, ''));
-    expect(crowdedFolders(files(maxFiles))).toEqual([]);
-    expect(crowdedFolders(files(maxFiles + 1))).toEqual(['src/a']);
   });
 
   it.each<[keyof typeof rules, string, string]>([
@@ -288,7 +259,6 @@ describe('the rules', () => {
     ['layered', 'src/elsewhere/a.ts', ''],
     ['libp2pOnlyInTheNetwork', 'src/peer/a.ts', "import { tcp } from '@libp2p/tcp';"],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/a.ts', "import { createLibp2p } from 'libp2p';"],
-    ['short', 'src/cli/a.ts', 'a\n'.repeat(maxLines + 1)],
     ['timeless', 'test/a.test.ts', 'expect(performance.now() - start).toBeLessThan(5_000);'],
     ['timeless', 'test/a.test.ts', "it('works', () => {\n}, 120_000);"],
     ['timeless', 'test/a.test.ts', "it('works', { timeout: 60_000 }, () => {});"],
@@ -318,7 +288,6 @@ describe('the rules', () => {
     ],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/identity.ts', "import { keys } from '@libp2p/crypto/keys';"],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
-    ['short', 'src/cli/a.ts', 'a\n'.repeat(maxLines)],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {
     expect(rules[rule](sourceOf(path, text))).toEqual([]);

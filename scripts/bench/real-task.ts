@@ -93,7 +93,11 @@ class Scene implements AsyncDisposable {
     mkdirSync(folder);
     // Two tasks a round. Their numbers differ, because all names have the same branches.
     const repositories = Array.from({ length: rounds }, (_, round) => ({
-      ...{ id: round + 1, owner: 'acme', name: `widgets-${round}`, gitDir, people: { 'mesh-bot': 'write' as const } },
+      id: round + 1,
+      owner: 'acme',
+      name: `widgets-${round}`,
+      gitDir,
+      people: { 'mesh-bot': 'write' as const },
       issues: [1, 2].map((task) => ({ number: 2 * round + task, title: 'Greet', body: 'It greets nobody.' })),
     }));
     const github = await startFakeGitHub({ repositories, tokens: [token] });
@@ -114,8 +118,11 @@ class Scene implements AsyncDisposable {
     const branch = `by-hand-${this.#issue}`;
     const slug = `acme/widgets-${round}`;
     const hands = {
-      ...{ url: `${this.#github.serverUrl}/${slug}.git`, pulls: `${this.#github.apiUrl}/repos/${slug}/pulls` },
-      ...{ token, agent, clone: this.#cloneOf(round) },
+      url: `${this.#github.serverUrl}/${slug}.git`,
+      pulls: `${this.#github.apiUrl}/repos/${slug}/pulls`,
+      token,
+      agent,
+      clone: this.#cloneOf(round),
     };
     const took = await byHand(hands, branch, isCloned);
     const { began, ended } = this.#worked(branch);

@@ -98,7 +98,13 @@ async function outcomeOf(
 }
 
 const notStarted = ({ code, message }: NodeJS.ErrnoException): Ran => ({
-  ...{ failed: true, exitCode: null, isLate: false, errno: code ?? null, reason: message, stdout: '', stderr: '' },
+  failed: true,
+  exitCode: null,
+  isLate: false,
+  errno: code ?? null,
+  reason: message,
+  stdout: '',
+  stderr: '',
 });
 
 function collect(stream: Readable | null, onTooMuch: () => void) {

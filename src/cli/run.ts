@@ -141,7 +141,12 @@ async function unavailability(client: ControlClient): Promise<Cause | null> {
 }
 
 const alone = {
-  ...{ mdns: false, http: null, webhook: null, keepAwake: true, notify: false, logFormat: 'text' },
+  mdns: false,
+  http: null,
+  webhook: null,
+  keepAwake: true,
+  notify: false,
+  logFormat: 'text',
 } as const satisfies StartFlags;
 
 const isPrompt = ({ key }: TaskJson): boolean => factsOf(key)?.type === 'prompt';

@@ -35,7 +35,12 @@ export const changedAt = ({ resolution, attempts, createdAt }: TaskJson): string
 export function grouped(tasks: Iterable<TaskJson>, nowMs: number): readonly Group[] {
   const all = [...tasks];
   const groups: Record<GroupName, TaskJson[]> = {
-    ...{ person: [], review: [], working: [], waiting: [], merged: [], ended: [] },
+    person: [],
+    review: [],
+    working: [],
+    waiting: [],
+    merged: [],
+    ended: [],
   };
   const isReplaced = replacedFailures(all);
   const published: TaskJson[] = [];

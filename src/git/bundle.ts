@@ -76,7 +76,8 @@ async function bundle(
   refs: readonly string[],
 ): Promise<number> {
   await git(['bundle', 'create', '--quiet', file, ...refs, ...[base, ...known].map((one) => `^${one}`)], {
-    ...{ gitDir, signal },
+    gitDir,
+    signal,
   });
   return (await stat(file)).size;
 }
@@ -146,8 +147,12 @@ export async function withoutConversion<T>(gitDir: string, action: () => Promise
 
 /** Always the same name and date, so that the same files give the same commit. */
 const sessionAuthor = {
-  ...{ GIT_AUTHOR_NAME: 'session', GIT_AUTHOR_EMAIL: 'session@localhost', GIT_AUTHOR_DATE: '@0 +0000' },
-  ...{ GIT_COMMITTER_NAME: 'session', GIT_COMMITTER_EMAIL: 'session@localhost', GIT_COMMITTER_DATE: '@0 +0000' },
+  GIT_AUTHOR_NAME: 'session',
+  GIT_AUTHOR_EMAIL: 'session@localhost',
+  GIT_AUTHOR_DATE: '@0 +0000',
+  GIT_COMMITTER_NAME: 'session',
+  GIT_COMMITTER_EMAIL: 'session@localhost',
+  GIT_COMMITTER_DATE: '@0 +0000',
 };
 
 export interface UnpackRequest {

@@ -97,7 +97,13 @@ export async function git(args: readonly string[], options: GitOptions = {}): Pr
   try {
     const env = { ...environment(options), ...trace?.variables };
     const ran = await run('git', await withServer(args, options), {
-      ...{ cwd, env, input, inputFile, onOutput, signal, timeoutMs },
+      cwd,
+      env,
+      input,
+      inputFile,
+      onOutput,
+      signal,
+      timeoutMs,
     });
     if (!ran.failed) return { stdout: ran.stdout };
     const code = signal?.aborted

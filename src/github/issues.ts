@@ -100,7 +100,9 @@ export async function fetchIssue(
       body,
       comments: texts,
       linked: await linkedTexts(issue, [issue.title, ...prose].join('\n'), {
-        ...{ octokit, repository, writers },
+        octokit,
+        repository,
+        writers,
         serverUrl: github.settings.serverUrl,
       }),
       earlier: Math.max(0, issue.comments - comments.length) + read.length - newest.length,

@@ -90,7 +90,9 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     const config: CoreConfig = {
       budgets: { dailyUsd: null, meshDailyUsd: null },
       ...more,
-      ...{ self, sign, incarnation },
+      self,
+      sign,
+      incarnation,
       mesh: mesh.state && {
         key: mesh.state.key,
         members: mesh.state.members.flatMap((one) => openMember(one, verify, readClocks().wallMs) ?? []),

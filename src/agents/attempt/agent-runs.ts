@@ -60,7 +60,11 @@ export class AgentRuns {
       return sandbox.confine(command, needs, places);
     };
     const context: ExecutorContext = {
-      ...{ task: job.task, attempt: job.attempt, ...own, signal, confine },
+      task: job.task,
+      attempt: job.attempt,
+      ...own,
+      signal,
+      confine,
       limits: this.#limitsFor(executor, maxMs),
       seenCwd: sandbox.pathOf(own.cwd, places),
       isConfined: sandbox.name !== noSandbox.name,

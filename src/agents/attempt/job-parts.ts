@@ -48,8 +48,15 @@ export type JobParts = ReturnType<typeof partsOf>;
 
 export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
   const all: Omit<Required<AgentRunnerOptions>, 'signOff'> = {
-    ...{ next: [], reviewer: null, askForReview: async () => null, mesh: '', fateOf: () => 'unknown' },
-    ...{ verify: defaultVerify, setup: defaultSetup, sandboxes: noSandboxes, backoffMs: defaultBackoffMs },
+    next: [],
+    reviewer: null,
+    askForReview: async () => null,
+    mesh: '',
+    fateOf: () => 'unknown',
+    verify: defaultVerify,
+    setup: defaultSetup,
+    sandboxes: noSandboxes,
+    backoffMs: defaultBackoffMs,
     freeBytes: freeBytesOf,
     model: null,
     planReservePercent: 0,

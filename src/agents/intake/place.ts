@@ -82,7 +82,9 @@ async function checkGit(
   if (base !== null && (await commitAt(remote, base, signal)) === null) throw noBranch(url, base);
   if (repository.type === 'git' || path === null) return;
   const { stdout } = await git(['ls-tree', '--full-tree', `refs/heads/${branch}`, '--', path], {
-    ...{ cwd: url, asPerson: true, signal },
+    cwd: url,
+    asPerson: true,
+    signal,
   });
   // A link may point to a folder.
   if (!/^(040000|120000) /.test(stdout)) throw noFolder(url, path);

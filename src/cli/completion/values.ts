@@ -20,7 +20,10 @@ type Value = Argument | Option;
 const placeholderOf = (of: Value): string => ('flags' in of ? /<(.+)>/.exec(of.flags)?.[1] : of.name()) ?? '';
 
 const paths: Readonly<Record<string, 'files' | 'folders'>> = {
-  ...{ repository: 'folders', dir: 'folders', path: 'files', cmd: 'files' },
+  repository: 'folders',
+  dir: 'folders',
+  path: 'files',
+  cmd: 'files',
 };
 
 /** What the shell completes by itself, besides the candidates. */

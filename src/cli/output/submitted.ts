@@ -89,7 +89,12 @@ function submissionJson(
 ): string {
   const pending = reply.type === 'pending' ? { pending: { stored: reply.stored, electors: reply.electors } } : {};
   return JSON.stringify({
-    ...{ id, key, state, stalled, electors: electors.map(({ peer }) => peer) },
-    ...{ reply: reply.type, ...pending },
+    id,
+    key,
+    state,
+    stalled,
+    electors: electors.map(({ peer }) => peer),
+    reply: reply.type,
+    ...pending,
   } satisfies Printed['submit']);
 }

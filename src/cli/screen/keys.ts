@@ -113,13 +113,24 @@ const other: Readonly<Record<Pane, Pane>> = { tasks: 'peers', peers: 'tasks' };
 
 /** How many lines a key moves by. */
 const lineSteps: Readonly<Record<string, number>> = {
-  ...{ up: -1, k: -1, down: 1, j: 1 },
-  ...{ home: -Infinity, g: -Infinity, end: Infinity, G: Infinity },
+  up: -1,
+  k: -1,
+  down: 1,
+  j: 1,
+  home: -Infinity,
+  g: -Infinity,
+  end: Infinity,
+  G: Infinity,
 };
 /** How many pages a key moves by. */
 const pageSteps: Readonly<Record<string, number>> = {
-  ...{ pageup: -1, 'ctrl-b': -1, pagedown: 1, 'ctrl-f': 1, ' ': 1 },
-  ...{ 'ctrl-u': -0.5, 'ctrl-d': 0.5 },
+  pageup: -1,
+  'ctrl-b': -1,
+  pagedown: 1,
+  'ctrl-f': 1,
+  ' ': 1,
+  'ctrl-u': -0.5,
+  'ctrl-d': 0.5,
 };
 
 function stepOf(key: string, page: number): number {

@@ -116,7 +116,11 @@ function taskLine(state: State, row: TaskRow, width: number): Line {
 }
 
 const tones: Readonly<Record<Tone, readonly Style[]>> = {
-  ...{ act: ['red'], warn: ['bold'], good: [], plain: [], quiet: ['dim'] },
+  act: ['red'],
+  warn: ['bold'],
+  good: [],
+  plain: [],
+  quiet: ['dim'],
 };
 
 const noteSpan = ({ text, tone }: Note): Span => span(text, ...tones[tone]);

@@ -15,7 +15,10 @@ const labelWidth = 10;
 
 /** What a person must see or do. */
 const styles: Readonly<Record<string, readonly Style[]>> = {
-  ...{ failed: ['red'], limit: ['red'], next: ['bold'], stalled: ['bold'] },
+  failed: ['red'],
+  limit: ['red'],
+  next: ['bold'],
+  stalled: ['bold'],
 };
 
 /** With at most `most` lines for each fact. */

@@ -39,7 +39,10 @@ export function launchd(env: Context['env']): ServiceManager {
     await until(isActive, spawnMs);
   };
   return {
-    ...{ logCommand, startCommand: `launchctl kickstart ${service}`, bootCommand: null, isActive },
+    logCommand,
+    startCommand: `launchctl kickstart ${service}`,
+    bootCommand: null,
+    isActive,
     isInstalled: () => existsSync(file),
     script: () => scriptInPlist(readFileSync(file, 'utf8')),
     startsAt: async () => 'login',

@@ -314,6 +314,8 @@ const wordsIn = (comment: string): string =>
 const isLongAgo = ({ attempts }: TaskState): boolean => Date.now() - (attempts.at(-1)?.endedAt ?? 0) > followMs;
 
 const recordOf = ({ by, at, comment }: Trigger): TriggerRecord => ({
-  ...{ event: comment === null ? 'label' : 'comment', by: by?.login ?? 'ghost', at },
+  event: comment === null ? 'label' : 'comment',
+  by: by?.login ?? 'ghost',
+  at,
   ...(comment !== null && { comment }),
 });

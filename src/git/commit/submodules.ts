@@ -114,7 +114,8 @@ async function submodulesOf({ gitDir, commit, files, signal }: FillRequest): Pro
   if (links.length === 0) return [];
   const urls = await urlsIn(commit, { gitDir, signal });
   return links.map(({ path, content }) => ({
-    ...{ path, url: urls.get(path) ?? null },
+    path,
+    url: urls.get(path) ?? null,
     commit: commitIdSchema.parse(content.split(' ')[1]),
   }));
 }

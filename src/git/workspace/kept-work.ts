@@ -40,7 +40,14 @@ export async function packKept(from: TaskId, request: KeptRequest): Promise<Save
   const session = withSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;
   const { commit, parents: known } = await saveSnapshot({
     ...signatureOf(request),
-    ...{ clone, publishDir: gitDir, mirrorDir, scratch, base, start, merged, signal },
+    clone,
+    publishDir: gitDir,
+    mirrorDir,
+    scratch,
+    base,
+    start,
+    merged,
+    signal,
     submodules: new Map(),
     artifacts: await readArtifacts(path),
   });

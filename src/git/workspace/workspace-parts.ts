@@ -26,7 +26,14 @@ export type TitledAttempt = Attempt & { readonly title: string };
 
 /** What the commits of an attempt say. */
 export const signatureOf = ({ task, title, attempt, event, identity, coAuthor }: TitledAttempt) => ({
-  ...{ title, task: task.id, attempt, event, identity, coAuthor, verified: null, review: null },
+  title,
+  task: task.id,
+  attempt,
+  event,
+  identity,
+  coAuthor,
+  verified: null,
+  review: null,
   branch: branchOf(task),
   allowWorkflows: task.body.allowWorkflows ?? false,
   isOnGitHub: task.body.repository.type === 'github',

@@ -32,8 +32,10 @@ const solutions = {
               nodes: z.array(
                 z
                   .object({
-                    ...{ number: z.int(), state: z.string() },
-                    ...{ headRefName: z.string(), isCrossRepository: z.boolean() },
+                    number: z.int(),
+                    state: z.string(),
+                    headRefName: z.string(),
+                    isCrossRepository: z.boolean(),
                     repository: z.object({ nameWithOwner: z.string() }).optional(),
                   })
                   .nullable(),

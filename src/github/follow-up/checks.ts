@@ -46,8 +46,12 @@ const outputSchema = z.object({
 
 /** A check run, or a job of GitHub Actions. A job has the same id as its check run. */
 const runSchema = z.object({
-  ...{ id: z.int(), name: z.string(), html_url: z.string().nullish(), started_at: z.string().nullish() },
-  ...{ status: z.string(), conclusion: z.string().nullish() },
+  id: z.int(),
+  name: z.string(),
+  html_url: z.string().nullish(),
+  started_at: z.string().nullish(),
+  status: z.string(),
+  conclusion: z.string().nullish(),
   app: z.object({ slug: z.string().nullish() }).nullish(),
   check_suite: z.object({ id: z.int() }).nullish(),
   output: outputSchema.nullish(),
@@ -57,7 +61,9 @@ type Run = z.infer<typeof runSchema>;
 const actions = 'github-actions';
 
 const checkOf = ({ id, name, html_url, status, conclusion, app, output }: Run): Check => ({
-  ...{ name, url: html_url ?? null, state: unlessSignOff(name, stateOfRun(status, conclusion)) },
+  name,
+  url: html_url ?? null,
+  state: unlessSignOff(name, stateOfRun(status, conclusion)),
   job: (app?.slug ?? actions) === actions ? id : null,
   run: (output?.annotations_count ?? 0) > 0 ? id : null,
   says: [output?.title, output?.summary, output?.text].map(visibleText).filter(Boolean).join('\n').slice(0, mostSaid),
@@ -66,12 +72,10 @@ const checkOf = ({ id, name, html_url, status, conclusion, app, output }: Run): 
 const statusesSchema = z.object({
   statuses: z.array(
     z.object({
-      ...{
-        context: z.string(),
-        state: z.string(),
-        description: z.string().nullish(),
-        target_url: z.string().nullish(),
-      },
+      context: z.string(),
+      state: z.string(),
+      description: z.string().nullish(),
+      target_url: z.string().nullish(),
       updated_at: z.iso.datetime({ offset: true }).optional(),
     }),
   ),
@@ -198,9 +202,12 @@ export class CheckClient {
       isLast = found.length < pageSize;
     }
     return statuses.map((status) => ({
-      ...{ name: status.context, url: status.target_url ?? null },
+      name: status.context,
+      url: status.target_url ?? null,
       state: unlessSignOff(status.context, stateOfStatus(status, this.#now())),
-      ...{ job: null, run: null, says: status.description ?? '' },
+      job: null,
+      run: null,
+      says: status.description ?? '',
     }));
   }
 

@@ -33,17 +33,27 @@ function nameOf(user: z.infer<typeof userSchema>): string {
 /** Null if it was deleted. */
 const repositorySchema = z
   .object({
-    ...{ id: z.int(), name: z.string(), owner: z.object({ login: z.string() }) },
+    id: z.int(),
+    name: z.string(),
+    owner: z.object({ login: z.string() }),
     pushed_at: timeSchema.nullish(),
   })
   .nullish();
 
 const pullSchema = z.object({
-  ...{ number: z.int().positive(), title: z.string(), html_url: z.string(), created_at: timeSchema.optional() },
+  number: z.int().positive(),
+  title: z.string(),
+  html_url: z.string(),
+  created_at: timeSchema.optional(),
   closed_at: timeSchema.nullish(),
   merged_by: z.object({ login: z.string().max(100) }).nullish(),
-  ...{ state: z.enum(['open', 'closed']), merged_at: z.string().nullish(), mergeable: z.boolean().nullable() },
-  ...{ user: userSchema, node_id: z.string(), draft: z.boolean().optional(), auto_merge: z.object({}).nullish() },
+  state: z.enum(['open', 'closed']),
+  merged_at: z.string().nullish(),
+  mergeable: z.boolean().nullable(),
+  user: userSchema,
+  node_id: z.string(),
+  draft: z.boolean().optional(),
+  auto_merge: z.object({}).nullish(),
   head: z.object({ ref: z.string(), sha: commitIdSchema, repo: repositorySchema }),
   base: z.object({ ref: z.string(), repo: repositorySchema }),
   maintainer_can_modify: z.boolean().optional(),
@@ -69,16 +79,32 @@ function obstacleIn(pull: z.infer<typeof pullSchema>): string | null {
 
 const commentSchema = z
   .object({
-    ...{ id: z.int(), in_reply_to_id: z.int().optional(), user: userSchema, body: z.string() },
-    ...{ created_at: timeSchema, updated_at: timeSchema },
-    ...{ path: z.string(), line: z.int().nullish(), start_line: z.int().nullish(), diff_hunk: z.string() },
-    ...{ side: z.string().nullish(), start_side: z.string().nullish(), subject_type: z.string().nullish() },
+    id: z.int(),
+    in_reply_to_id: z.int().optional(),
+    user: userSchema,
+    body: z.string(),
+    created_at: timeSchema,
+    updated_at: timeSchema,
+    path: z.string(),
+    line: z.int().nullish(),
+    start_line: z.int().nullish(),
+    diff_hunk: z.string(),
+    side: z.string().nullish(),
+    start_side: z.string().nullish(),
+    subject_type: z.string().nullish(),
   })
   .transform((comment): LineComment => {
     const { id, in_reply_to_id, user, body, created_at, updated_at, path, diff_hunk } = comment;
     return {
-      ...{ id, thread: in_reply_to_id ?? id, by: nameOf(user), body, at: created_at, editedAt: updated_at },
-      ...{ path, place: placeOf(comment), hunk: diff_hunk },
+      id,
+      thread: in_reply_to_id ?? id,
+      by: nameOf(user),
+      body,
+      at: created_at,
+      editedAt: updated_at,
+      path,
+      place: placeOf(comment),
+      hunk: diff_hunk,
     };
   });
 
@@ -232,22 +258,22 @@ export class PullClient {
       ...requestsIn(conversation),
     ];
     return {
-      ...{
-        repository: { owner, name },
-        number,
-        title: pull.title,
-        url: pull.html_url,
-        author: nameOf(pull.user),
-        nodeId: pull.node_id,
-        isDraft: pull.draft === true,
-        isAutoMerging: pull.auto_merge != null,
-        // Without its fork, the repository may have another branch of that name.
-        branch: fork === null && head.repo !== null ? head.ref : `pull/${number}/head`,
-        fork,
-        obstacle: obstacleIn(pull),
-        head: head.sha,
-      },
-      ...{ base: base.ref, isMergeable: pull.mergeable, isBehind: pull.mergeable_state === 'behind' },
+      repository: { owner, name },
+      number,
+      title: pull.title,
+      url: pull.html_url,
+      author: nameOf(pull.user),
+      nodeId: pull.node_id,
+      isDraft: pull.draft === true,
+      isAutoMerging: pull.auto_merge != null,
+      // Without its fork, the repository may have another branch of that name.
+      branch: fork === null && head.repo !== null ? head.ref : `pull/${number}/head`,
+      fork,
+      obstacle: obstacleIn(pull),
+      head: head.sha,
+      base: base.ref,
+      isMergeable: pull.mergeable,
+      isBehind: pull.mergeable_state === 'behind',
       askedReviewers: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
       askedTeams: pull.requested_teams?.map(({ slug }) => slug) ?? [],
       isEmpty: pull.changed_files === 0,

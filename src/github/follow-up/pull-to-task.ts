@@ -190,7 +190,11 @@ export function checksNeedOf(pull: OpenPull, failed: readonly Check[], known: Kn
 }
 
 export const sourceOf = ({ number, url, branch, fork }: OpenPull, need: Need): PullSource => ({
-  ...{ type: 'pull', number, url, branch, why: need.why },
+  type: 'pull',
+  number,
+  url,
+  branch,
+  why: need.why,
   threads: need.why === 'reviews' ? need.threads.map(({ id }) => id) : [],
   ...(need.why === 'reviews' && answeredIn(need.reviews)),
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),

@@ -94,8 +94,14 @@ const commentEvent = (
   at: WallMs,
   before: string | null,
 ): IssueEvent => ({
-  ...{ type: 'comment', id: `comment ${id} ${updated_at}`, issue, by: accountOf(user), at },
-  ...{ comment: id, body: body ?? '', before },
+  type: 'comment',
+  id: `comment ${id} ${updated_at}`,
+  issue,
+  by: accountOf(user),
+  at,
+  comment: id,
+  body: body ?? '',
+  before,
 });
 
 const repositorySchema = z.object({ id: z.int(), name: z.string(), owner: z.object({ login: z.string() }) });
@@ -158,7 +164,9 @@ export function fromWebhook(payload: unknown): Delivery | null {
 }
 
 const placeOf = ({ id, name, owner }: z.infer<typeof repositorySchema>): Omit<Delivery, 'event'> => ({
-  ...{ owner: owner.login, name, id },
+  owner: owner.login,
+  name,
+  id,
 });
 
 type Payload = z.infer<typeof payloadSchema>;

@@ -64,7 +64,11 @@ export async function prepareWatch(
     ...known,
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
-    ...{ ...place, id: present.id, label: wanted, bots: listed, budgetUsd: budgetUsd ?? known?.budgetUsd ?? null },
+    ...place,
+    id: present.id,
+    label: wanted,
+    bots: listed,
+    budgetUsd: budgetUsd ?? known?.budgetUsd ?? null,
     // If the label is new, earlier events were not meant to start work.
     since: isSame ? known.since : timeOf(headers),
   };

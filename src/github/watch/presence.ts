@@ -31,8 +31,10 @@ const schema = z
   .transform(({ repository }) => repository.issue.timelineItems.nodes?.at(-1)?.closer ?? null);
 
 const question = {
-  ...{ query, schema },
-  ...{ problem: 'GitHub does not say what closed the issue', fix: 'let the token read issues and pull requests' },
+  query,
+  schema,
+  problem: 'GitHub does not say what closed the issue',
+  fix: 'let the token read issues and pull requests',
 };
 
 /**

@@ -99,7 +99,10 @@ export class RepositoryWatcher {
     };
     const isTask = ({ type, isPlain }: PeerLine): boolean => type === 'start' && !isPlain;
     this.#follower = new Follower({
-      ...{ client: client.pulls, mesh, now, mayAsk },
+      client: client.pulls,
+      mesh,
+      now,
+      mayAsk,
       isRequest: (body) => {
         const line = clearLineIn(body);
         return line !== null && isTask(line);

@@ -318,8 +318,11 @@ const resultJson = (
   branch,
   commit,
   pullRequest: pullRequest && {
-    ...{ number: pullRequest.number, url: pullRequest.url, state: pull?.state ?? pullRequest.state },
-    ...{ checks: pull?.checks ?? null, review: pull?.review ?? null },
+    number: pullRequest.number,
+    url: pullRequest.url,
+    state: pull?.state ?? pullRequest.state,
+    checks: pull?.checks ?? null,
+    review: pull?.review ?? null,
     ...(pull?.waitsFor !== undefined && { waitsFor: pull.waitsFor }),
     ...unknownSince(pull?.state ?? pullRequest.state, pull?.at ?? endedAt),
   },

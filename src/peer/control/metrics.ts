@@ -80,7 +80,9 @@ export function metricsOf(service: PeerService, now: Date): readonly Metric[] {
 const metric =
   (type: Metric['type']) =>
   (name: string, help: string, value: number | readonly Sample[]): Metric => ({
-    ...{ name, type, help },
+    name,
+    type,
+    help,
     samples: typeof value === 'number' ? [{ value }] : value,
   });
 const [gauge, counter] = [metric('gauge'), metric('counter')];

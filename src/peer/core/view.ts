@@ -192,7 +192,14 @@ function taskView(entry: Entry, { membership, requests, pulls, resolutions, conf
   const electors = named(generation.electorate);
   const saved = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
   return {
-    ...{ task, state, leader, generation, electors, answers, progress, story },
+    task,
+    state,
+    leader,
+    generation,
+    electors,
+    answers,
+    progress,
+    story,
     pull: pulls.of(entry),
     resolution: resolutions.of(entry),
     stalled: stallOf(entry, electors),

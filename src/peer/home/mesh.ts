@@ -203,7 +203,10 @@ function textOf(
 ): string {
   const text = (bytes: Uint8Array, encoding: 'hex' | 'base64'): string => Buffer.from(bytes).toString(encoding);
   const file = {
-    ...{ version: 1, name, key: text(key, 'hex'), addresses },
+    version: 1,
+    name,
+    key: text(key, 'hex'),
+    addresses,
     // Absent until somebody is invited or removed, so that the file stays as people know it.
     ...(firstKey !== undefined && {
       change: change ? { ...change.edit, signature: text(change.signature, 'base64') } : null,

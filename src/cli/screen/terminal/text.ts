@@ -52,7 +52,15 @@ export function selectedLine(line: Line, width: number): Line {
 
 /** What this screen draws with, for a terminal that knows no Unicode. */
 const asciiFor: Readonly<Record<string, string>> = {
-  ...{ '·': '-', '–': '-', '─': '-', '│': '|', '…': '~', '↑': '^', '↓': 'v', '←': '<', '→': '>' },
+  '·': '-',
+  '–': '-',
+  '─': '-',
+  '│': '|',
+  '…': '~',
+  '↑': '^',
+  '↓': 'v',
+  '←': '<',
+  '→': '>',
 };
 
 /** In the same columns: `é` becomes `e`, and what has no likeness `?`. */

@@ -80,7 +80,8 @@ export async function stage(
   ]);
   await removeFiles([...gone], index);
   return {
-    ...{ index, inBase },
+    index,
+    inBase,
     files: files.filter(({ path }) => !gone.has(path)),
     nested,
     unresolved: unresolvedIn(before, files),

@@ -59,7 +59,9 @@ function parameters({ path, query, headers = {} }: Route): readonly Json[] {
   const { properties = {} } = query === undefined ? {} : z.toJSONSchema(query, { io: 'output' });
   const inQuery = Object.entries(properties).map(([name, schema]) => ({ name, in: 'query', schema }));
   const inHeaders = Object.entries(headers).map(([name, description]) => ({
-    ...{ name, in: 'header', description },
+    name,
+    in: 'header',
+    description,
     schema: { type: 'string' },
   }));
   return [...inPath, ...inQuery, ...inHeaders];

@@ -62,7 +62,10 @@ export class Members {
   views(now: WallMs): readonly MemberView[] {
     const listed = [...this.#list.members.values()].map(({ body: { peer, name, isMember, edit, at } }) => ({
       // A PC may have another name by now.
-      ...{ peer, name: this.#membership.givenName(peer) ?? name, isMember, at },
+      peer,
+      name: this.#membership.givenName(peer) ?? name,
+      isMember,
+      at,
       by: this.#membership.nameOf(edit.by),
     }));
     return [...listed, ...this.#unlisted(now).map((one) => ({ ...one, isMember: true, by: null, at: null }))];

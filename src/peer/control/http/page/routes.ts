@@ -44,7 +44,10 @@ export function addPage(app: Hono, { signIns, control, strangers }: PageParts): 
       return c.html(signInPage('', secured(c)), 401);
     }
     setCookie(c, cookieName, signIns.session, {
-      ...{ httpOnly: true, sameSite: 'Strict', path: '/', maxAge: sessionSeconds },
+      httpOnly: true,
+      sameSite: 'Strict',
+      path: '/',
+      maxAge: sessionSeconds,
     });
     return c.redirect('/', 303);
   });
