@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
 import { chromium } from 'playwright-core';
-import { Opened } from '../src/base/files/opened.ts';
+import { DisposeStack } from '../src/base/files/opened.ts';
 import { browserIn } from '../test/support/browser.ts';
 import type { PeerProcess, TaskJson } from '../test/support/mesh.ts';
 import { TerminalRun } from '../test/support/terminal.ts';
@@ -52,7 +52,7 @@ function colourOf(line: string): string {
 }
 
 /** The live screen when one PC has just been killed, with tasks in every state. */
-async function drawScreen({ mesh, slug }: DemoMesh, opened: Opened): Promise<void> {
+async function drawScreen({ mesh, slug }: DemoMesh, opened: DisposeStack): Promise<void> {
   const here = mesh.peer('devops-pc');
   const submit = async (...args: readonly string[]): Promise<string> =>
     (await here.json<{ id: string }>(['submit', ...args, '--repo', slug])).id;
@@ -100,7 +100,7 @@ async function drawPage(peer: PeerProcess): Promise<void> {
 
 async function main(): Promise<void> {
   const interrupted = signalled();
-  await using opened = new Opened();
+  await using opened = new DisposeStack();
   const demo = opened.use(await openDemoMesh(stepMs, ['--http', '127.0.0.1:0']));
   const draw = async (): Promise<void> => {
     await demo.mesh.makeWhole();

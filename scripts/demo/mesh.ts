@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Opened } from '../../src/base/files/opened.ts';
+import { DisposeStack } from '../../src/base/files/opened.ts';
 import { cliPath } from '../../test/support/cli.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
 import { Mesh } from '../../test/support/mesh.ts';
@@ -25,7 +25,7 @@ export interface DemoMesh extends AsyncDisposable {
 
 /** `stepMs`: how long the agent takes for each of its two steps. `args`: more options for each peer. */
 export async function openDemoMesh(stepMs: number, args: readonly string[] = []): Promise<DemoMesh> {
-  const opened = new Opened();
+  const opened = new DisposeStack();
   try {
     return await openInto(opened, stepMs, args);
   } catch (error) {
@@ -34,7 +34,7 @@ export async function openDemoMesh(stepMs: number, args: readonly string[] = [])
   }
 }
 
-async function openInto(opened: Opened, stepMs: number, args: readonly string[]): Promise<DemoMesh> {
+async function openInto(opened: DisposeStack, stepMs: number, args: readonly string[]): Promise<DemoMesh> {
   const mesh = opened.use(Mesh.empty());
   mkdirSync(join(mesh.folder, 'server', owner), { recursive: true });
   const bare = makeBareRepository(join(mesh.folder, 'server', owner, `${repository}.git`), sampleFiles);

@@ -11,11 +11,11 @@ import { toMultiaddr } from '../peer/home/address.ts';
 import { loadConfig } from '../peer/home/config.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { createVerify, readIdentity, temporaryIdentity } from '../peer/home/identity.ts';
-import type { Mesh } from '../peer/home/join-code.ts';
+import type { MeshCredentials } from '../peer/home/join-code.ts';
 import { firstKeyOf, keysOf } from '../peer/home/mesh.ts';
 import { defaultName, keptName } from '../peer/home/name.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
-import { type Restored, restore } from '../peer/restore.ts';
+import { type RestoredState, restore } from '../peer/restore.ts';
 import type { PeerService } from '../peer/service.ts';
 import { type PeerOptions, startPeer } from '../peer/start.ts';
 import { createVolatileStore } from '../peer/store/volatile-store.ts';
@@ -37,7 +37,11 @@ const longestSettlingMs = 5_000;
  * worker, and leaves no files behind. With `needsTasks`, it waits until the mesh's tasks have arrived.
  * @throws CliError with exit code 4 if it finds no peer in 15 s.
  */
-export async function joinAsClient(context: Context, mesh: Mesh, needsTasks: boolean): Promise<MeshConnection> {
+export async function joinAsClient(
+  context: Context,
+  mesh: MeshCredentials,
+  needsTasks: boolean,
+): Promise<MeshConnection> {
   const folder = await mkdtemp(join(tmpdir(), 'peer-client-'));
   const service = await startClient(context, mesh, folder).catch(async (error: unknown) => {
     await rm(folder, { recursive: true });
@@ -75,7 +79,7 @@ export async function joinAsClient(context: Context, mesh: Mesh, needsTasks: boo
   );
 }
 
-async function startClient(context: Context, mesh: Mesh, folder: string): Promise<PeerService> {
+async function startClient(context: Context, mesh: MeshCredentials, folder: string): Promise<PeerService> {
   const identity = { ...(await temporaryIdentity()), verify: createVerify() };
   const config = await loadConfig(locateHome(context.env));
   const store = createVolatileStore();
@@ -117,7 +121,7 @@ async function startClient(context: Context, mesh: Mesh, folder: string): Promis
 }
 
 /** Lets the output show the name of this PC, although its own peer is not running. */
-async function withOwnName(restored: Restored, { env }: Context): Promise<Restored> {
+async function withOwnName(restored: RestoredState, { env }: Context): Promise<RestoredState> {
   const home = locateHome(env);
   const peer = (await readIdentity(home))?.peer;
   const name = (await loadConfig(home)).name ?? (await keptName(home)) ?? defaultName();

@@ -18,7 +18,7 @@ import type { ControlClient } from '../peer/control/client.ts';
 import { type Home, inspectHome, locateHome, nearestThere } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
 import { rightsReports } from './github/rights.ts';
-import { type Login, loginOfPeer } from './github/view.ts';
+import { type GitHubLoginView, loginOfPeer } from './github/view.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type Find<Of extends readonly unknown[]> = (...of: Of) => Promise<Finding | readonly Finding[]>;
@@ -152,7 +152,7 @@ async function gitHub(env: Env, client: ControlClient): Promise<readonly Finding
   return here?.type === 'refused' ? [running, warning(`this terminal: ${here.reason}`)] : [running];
 }
 
-function loginFinding(login: Login, who: string, then: string): Finding {
+function loginFinding(login: GitHubLoginView, who: string, then: string): Finding {
   switch (login.type) {
     case 'none':
       return warning(`${who}no login, so no pull requests: set GITHUB_TOKEN or run \`gh auth login\`${then}`);
@@ -163,7 +163,7 @@ function loginFinding(login: Login, who: string, then: string): Finding {
   }
 }
 
-async function loginHere(env: Env): Promise<Login> {
+async function loginHere(env: Env): Promise<GitHubLoginView> {
   const token = await checkToken(env);
   return token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token;
 }

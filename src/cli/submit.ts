@@ -1,11 +1,11 @@
 import { CliError, type ExitCode, ExitCodes } from '../base/exit.ts';
 import { asFlag } from '../base/option-text.ts';
-import { checkedDraft, type Origin, type Wanted } from '../daemon/requests/draft.ts';
+import { checkedDraft, type RequestOrigin, type Wanted } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/record.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
-import { type Check, follow } from './follow/follow.ts';
+import { type AbortCheck, follow } from './follow/follow.ts';
 import { sourcesOf } from './github/view.ts';
 import { withProgress } from './output/progress.ts';
 import { printSubmitted } from './output/submitted.ts';
@@ -24,7 +24,7 @@ export async function submitWanted(
   context: Context,
   flags: SubmitFlags,
   wanted: readonly Wanted[],
-  check?: Check,
+  check?: AbortCheck,
   followed: string[] = [],
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: false });
@@ -71,7 +71,7 @@ async function checkedDrafts(
 ): Promise<readonly Draft[]> {
   const sources = sourcesOf(client, context.env);
   const drafts = new Map<string, Draft>();
-  const origin: Origin = { ...context, note: (text) => context.err(`note: ${text(asFlag)}`) };
+  const origin: RequestOrigin = { ...context, note: (text) => context.err(`note: ${text(asFlag)}`) };
   for (const one of wanted) {
     const draft = await checkedDraft(origin, flags, one, sources);
     drafts.set(draft.key, draft);

@@ -6,7 +6,7 @@ import { usdIn } from '../base/typed/amount.ts';
 import { listIn } from '../base/typed/list.ts';
 import { copied, referenceIn } from '../base/typed/reference.ts';
 import { httpAddress } from '../peer/home/address.ts';
-import { type Executor, Executors, NamedExecutors } from '../peer/home/choices.ts';
+import { type ExecutorSetting, Executors, NamedExecutors } from '../peer/home/choices.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { expectedModel, modelPattern, namePattern, specialtyPattern } from '../protocol/values/names.ts';
 
@@ -117,7 +117,7 @@ export const executorsText = `what runs the agent: ${Executors.join(', ')} (defa
 
 /** One executor, or several in the order in which they are used. */
 export const executorList = Object.assign(
-  (text: string): readonly Executor[] => {
+  (text: string): readonly ExecutorSetting[] => {
     const names = listIn(text, { spaces: true });
     if (names.length === 0) return [choice(Executors)(text)];
     return names.map((name) => (names.length === 1 ? choice(Executors)(name) : choice(NamedExecutors)(name)));

@@ -1,6 +1,6 @@
 import { accountOf } from '../agents/executors/account.ts';
 import type { ChosenAgent, ChosenAgents, NoneChosen, Reviewer } from '../agents/executors/choose.ts';
-import type { Catalogue } from '../agents/specialists/catalogue.ts';
+import type { SpecialistCatalogue } from '../agents/specialists/catalogue.ts';
 import type { Agent, CoreConfig } from '../peer/core/step/io.ts';
 import type { Problem } from '../peer/problems.ts';
 import type { Sandboxes } from '../sandbox/sandbox.ts';
@@ -10,7 +10,7 @@ export interface Offer {
   readonly chosen: ChosenAgents | NoneChosen;
   /** Null if nobody wants reviews. */
   readonly reviewing: Reviewer | null;
-  readonly catalogue: Catalogue;
+  readonly catalogue: SpecialistCatalogue;
   readonly sandboxes: Sandboxes;
   /** Why it offers nothing until a person acts, and the peer starts again. */
   readonly problems: readonly Problem[];

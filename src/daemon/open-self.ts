@@ -2,7 +2,7 @@ import { clipped, printable } from '../base/console-text.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
 import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../peer/home/identity.ts';
-import { type Restored, restore } from '../peer/restore.ts';
+import { type RestoredState, restore } from '../peer/restore.ts';
 import { createLevelStore } from '../peer/store/level-store.ts';
 import type { Loss, Store, Unreadable } from '../peer/store/store.ts';
 import type { Verify } from '../protocol/record.ts';
@@ -11,7 +11,7 @@ import type { Verify } from '../protocol/record.ts';
 export interface Self {
   readonly identity: Identity & { readonly verify: Verify };
   readonly store: Store;
-  readonly restored: Restored;
+  readonly restored: RestoredState;
 }
 
 const mostNamed = 3;

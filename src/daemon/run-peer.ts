@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, NoneChosen } from '../agents/executors/choose.ts';
 import { usageError } from '../base/exit.ts';
-import { Opened } from '../base/files/opened.ts';
+import { DisposeStack } from '../base/files/opened.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { spawn } from '../base/supervisor.ts';
@@ -78,7 +78,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
     return false;
   }
 
-  await using open = new Opened();
+  await using open = new DisposeStack();
   open.defer(logFailures(log));
   let watching: RunningWatcher | null = null;
   // Before the other peers hear of this one: the port may be taken.

@@ -1,7 +1,7 @@
 import { durationMs } from '../base/duration.ts';
 import { usageError } from '../base/exit.ts';
 import { type HttpAddress, httpAddress, toMultiaddr } from '../peer/home/address.ts';
-import type { Executor, LogFormat, SandboxModes } from '../peer/home/choices.ts';
+import type { ExecutorSetting, LogFormat, SandboxModes } from '../peer/home/choices.ts';
 import type { Config } from '../peer/home/config.ts';
 import { defaultName } from '../peer/home/name.ts';
 import { defaultVerify } from '../project/settings.ts';
@@ -13,7 +13,7 @@ export interface StartFlags {
   readonly specialties?: readonly string[];
   readonly capacity?: number;
   /** In the order in which they are used. */
-  readonly executor?: readonly Executor[];
+  readonly executor?: readonly ExecutorSetting[];
   readonly command?: string;
   readonly dailyBudgetUsd?: number;
   readonly checkpointEvery?: number;

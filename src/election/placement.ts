@@ -8,7 +8,7 @@ import { rankByHash } from './electorate.ts';
 export const Weights = { specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 } as const;
 
 /** A peer's own data for its bid. */
-export interface Bidder {
+export interface BidInput {
   readonly specialties: readonly string[];
   readonly capacity: number;
   readonly running: number;
@@ -27,7 +27,7 @@ export interface Requirement {
  * The answer to a call for bids. `obstacle` is what currently keeps the peer from all work, or from this repository.
  * Reasons that last longer, such as a missing specialty, are reported before it.
  */
-export function answerFor(requirement: Requirement, bidder: Bidder, obstacle: Decline | null = null): Answer {
+export function answerFor(requirement: Requirement, bidder: BidInput, obstacle: Decline | null = null): Answer {
   const { running, capacity } = bidder;
   if (capacity === 0) return decline({ code: 'no-capacity' });
   const missing = requirement.specialties.filter((wanted) => !bidder.specialties.includes(wanted));

@@ -39,7 +39,7 @@ interface Sent {
 }
 
 /** The register to lead: one generation of a task, and its initial value. */
-export interface Register {
+export interface RegisterSpec {
   readonly task: TaskId;
   readonly generation: GenerationId;
   readonly electors: readonly PeerId[];
@@ -83,7 +83,7 @@ export type FirstValue = (initial: TaskState) => TaskState | null;
  * The deadline of the write in flight is separate from that of the lease: an unanswered write extends nothing (P5).
  */
 export class Proposer {
-  readonly #register: Register;
+  readonly #register: RegisterSpec;
   readonly #self: Owner;
   readonly #leaseMs: number;
   #highestNumber = 0;
@@ -98,13 +98,13 @@ export class Proposer {
   #held: Deadline | null = null;
   #renewals = 0;
 
-  constructor(register: Register, self: Owner, leaseMs: number) {
+  constructor(register: RegisterSpec, self: Owner, leaseMs: number) {
     this.#register = register;
     this.#self = self;
     this.#leaseMs = leaseMs;
   }
 
-  get register(): Register {
+  get register(): RegisterSpec {
     return this.#register;
   }
 

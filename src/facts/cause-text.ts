@@ -12,12 +12,12 @@ export const isoTime = (at: At): string => new Date(at).toISOString();
 
 /** A group from the core or from JSON. */
 type Group = Omit<DeclineGroup, 'until'> & { readonly until: At | null };
-export type Stall =
+export type StallFacts =
   | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
   | { readonly type: 'declined'; readonly declined: readonly Group[] };
 
 /** `desktop's API key was rejected (set ANTHROPIC_API_KEY there); laptop does not offer backend` */
-export function stallText(stall: Stall, time: TimeText): string {
+export function stallText(stall: StallFacts, time: TimeText): string {
   if (stall.type === 'declined') return declinedText(stall.declined, time);
   return stall.electors === 1
     ? 'the only PC that stores it is unreachable'

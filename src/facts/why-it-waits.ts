@@ -1,10 +1,10 @@
 import { localTime, nameText, printable } from '../base/console-text.ts';
 import type { Cause } from '../protocol/causes.ts';
-import { listed, type Stall, stallText } from './cause-text.ts';
+import { listed, type StallFacts, stallText } from './cause-text.ts';
 import type { TaskJson } from './task-json.ts';
 
 /** What is missing on each PC, and the fix. In short, several PCs with the same reason are counted and not named. */
-export function waitText(waiting: Stall, isShort = false): string {
+export function waitText(waiting: StallFacts, isShort = false): string {
   if (waiting.type === 'unreachable') return stallText(waiting, localTime);
   const declined = waiting.declined.map((group) => ({
     ...group,

@@ -6,7 +6,7 @@ import { branchOf, type Repository, repositoryText, type Task } from '../protoco
 import type { CommitId } from '../protocol/values/ids.ts';
 import { workRef } from './bundle.ts';
 import { withoutLfs } from './commit/checks/lfs.ts';
-import type { Identity } from './commit/commit.ts';
+import type { GitIdentity } from './commit/commit.ts';
 import { markUnmodified } from './commit/staging/unmodified.ts';
 import type { Submodules } from './commit/submodules.ts';
 import { WorkspaceError } from './errors.ts';
@@ -40,7 +40,7 @@ export async function checkOutSaved(
 export interface CloneFor {
   readonly task: Task;
   readonly remote: GitRemote;
-  readonly identity: Identity;
+  readonly identity: GitIdentity;
   readonly signal: AbortSignal;
 }
 

@@ -4,7 +4,7 @@ import { askGraphql } from './api/graphql.ts';
 import type { RepositoryName } from './logins/login.ts';
 
 /** Somebody changed an issue's title or text. `by` is null if the account was deleted. */
-export interface Edit {
+export interface IssueEdit {
   readonly by: string | null;
   readonly atMs: number;
 }
@@ -48,7 +48,7 @@ export async function editsSince(
   repository: RepositoryName,
   number: number,
   sinceMs: number,
-): Promise<readonly Edit[]> {
+): Promise<readonly IssueEdit[]> {
   const question = { query, schema: answerSchema, problem: 'GitHub does not say who edited the issue', fix };
   const variables = { number, since: new Date(sinceMs).toISOString() };
   const { issue } = (await askGraphql(octokit, repository, question, variables)).repository;

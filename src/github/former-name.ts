@@ -1,13 +1,13 @@
 import type { TaskKey } from '../protocol/values/ids.ts';
 import { issueIn, issueKey, pullKeyPrefix } from '../protocol/values/task-key.ts';
 import { type WatchKey, watchKeyOf } from '../protocol/watch.ts';
-import type { Mesh } from './watch/repository-watcher.ts';
+import type { WatcherMesh } from './watch/repository-watcher.ts';
 
 /**
  * The mesh as the watcher of a renamed repository sees it: tasks that have its former name in their keys are its tasks
  * too. Otherwise, work that was done before the renaming would start again, and its pull requests would be forgotten.
  */
-export function withFormerName(mesh: Mesh, former: WatchKey): Mesh {
+export function withFormerName(mesh: WatcherMesh, former: WatchKey): WatcherMesh {
   const [formerOwner = '', formerName = ''] = former.split('/');
   const formerly = { owner: formerOwner, name: formerName };
   const formerKey = (key: TaskKey): TaskKey => issueKey(formerly, issueIn(key)?.number ?? 0);

@@ -2,10 +2,10 @@ import { oneLine } from '../base/lines.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { withoutInvisible } from './text/invisible.ts';
 import { pictureMark } from './text/pictures.ts';
-import { rewritten, type Style } from './text/rewrite.ts';
+import { type RewriteRules, rewritten } from './text/rewrite.ts';
 
 /** Markdown as people see it on GitHub. Hidden text could tell an agent what no person has read. */
-const seen: Style = {
+const seen: RewriteRules = {
   text: withoutInvisible,
   code: withoutInvisible,
   link: (text, address) => (text === address ? `<${address}>` : `[${text}](${address})`),

@@ -33,7 +33,7 @@ export interface IssueSnapshot {
   readonly branch?: string;
 }
 
-export interface Reading {
+export interface IssueReadOptions {
   /** The event that started the work. Changes after it are not read. Null: a person asks for the issue as it is. */
   readonly trigger?: Trigger | null;
   /** Whether comments by people without write access are read too. */
@@ -49,7 +49,7 @@ export async function fetchIssue(
   env: Environment,
   asked: RepositoryName,
   number: number,
-  { trigger = null, allComments = false }: Reading = {},
+  { trigger = null, allComments = false }: IssueReadOptions = {},
 ): Promise<IssueSnapshot> {
   const [
     { GitHub },

@@ -2,7 +2,7 @@ import type { PeerId } from '../protocol/values/ids.ts';
 import { keepNewest } from '../protocol/values/keep-newest.ts';
 
 /** Counted in units: each message is one, and so are each KB and each message that answers it. */
-export interface Allowance {
+export interface MemberLimit {
   /** What a member may use in the long run. */
   readonly perSecond: number;
   /** What it may use at once before it has to wait. */
@@ -15,7 +15,7 @@ export interface Allowance {
  * A healthy PC never has to wait. In a simulated mesh of 50 PCs that got 100 tasks at once, nobody used more than `much`.
  * 10,000 tasks of 4 KB that a PC sends at once are 20,000 messages and 40,000 KB, so 60,000 units.
  */
-export const usualAllowance: Allowance = { perSecond: 2_000, most: 200_000, much: 20_000 };
+export const usualAllowance: MemberLimit = { perSecond: 2_000, most: 200_000, much: 20_000 };
 
 /** What a message costs that no healthy PC sends, in addition. */
 const forged = 10;
@@ -38,12 +38,12 @@ interface Account {
  * fast as it can. It is then heard more slowly, and the others do not wait for it. Nothing that it sends on its link is
  * dropped, and it can catch up.
  */
-export class Allowances {
-  readonly #allowance: Allowance;
+export class MemberRateLimiter {
+  readonly #allowance: MemberLimit;
   readonly #now: () => number;
   readonly #accounts = new Map<PeerId, Account>();
 
-  constructor(allowance: Allowance = usualAllowance, now: () => number = () => performance.now()) {
+  constructor(allowance: MemberLimit = usualAllowance, now: () => number = () => performance.now()) {
     this.#allowance = allowance;
     this.#now = now;
   }

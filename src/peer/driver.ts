@@ -6,7 +6,7 @@ import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
 import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
-import { type Allowance, Allowances } from './allowances.ts';
+import { type MemberLimit, MemberRateLimiter } from './allowances.ts';
 import type { Copies } from './checkpoints/copies.ts';
 import { ControlError } from './control/errors.ts';
 import type { Core } from './core/core.ts';
@@ -19,7 +19,7 @@ import { CopyWatch } from './network/copy-watch.ts';
 import type { Visitor } from './network/door/door.ts';
 import { answerBytes, parseAnswer, parseRequest, requestBytes } from './network/door/words.ts';
 import type { Files, Network, NetworkHandler, Topic } from './network/network.ts';
-import { NetworkFilter, type Refusal } from './network-filter.ts';
+import { NetworkFilter, type RejectedMessage } from './network-filter.ts';
 import { Outbox } from './outbox.ts';
 import { type Problem, problemsOf } from './problems.ts';
 import { isReview, type Reviews } from './reviews.ts';
@@ -46,7 +46,7 @@ export interface DriverParts {
   /** Files whose names begin with `program/`. */
   readonly programs: Files | undefined;
   /** Absent: the usual one. */
-  readonly allowance?: Allowance | undefined;
+  readonly allowance?: MemberLimit | undefined;
   readonly startProblems?: readonly Problem[];
   readonly log: Log;
   /** The process must end: a disk write failed, or a bug was found. */
@@ -66,7 +66,7 @@ export const readClocks = (): Now => ({ monoMs: monoMs(performance.now()), wallM
 export class Driver implements Omit<PeerService, 'copies'> {
   readonly startedAt = new Date();
   readonly #parts: DriverParts;
-  readonly #allowances: Allowances;
+  readonly #allowances: MemberRateLimiter;
   readonly #mailbox: Mailbox;
   readonly #outbox = new Outbox();
   readonly #logs: LogQueries;
@@ -82,7 +82,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
 
   constructor(parts: DriverParts) {
     this.#parts = parts;
-    this.#allowances = new Allowances(parts.allowance);
+    this.#allowances = new MemberRateLimiter(parts.allowance);
     this.#mailbox = new Mailbox({
       allowances: this.#allowances,
       core: parts.core,
@@ -139,7 +139,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return this.#parts.core.view(readClocks());
   }
 
-  refused(): readonly Refusal[] {
+  refused(): readonly RejectedMessage[] {
     return this.#filter.refused();
   }
 

@@ -5,7 +5,7 @@ import { toMultiaddr } from './home/address.ts';
 import { HomeError } from './home/errors.ts';
 import type { Home } from './home/home.ts';
 import { loadIdentity } from './home/identity.ts';
-import { type Mesh, maxAddresses, meshIn, readJoinCode } from './home/join-code.ts';
+import { type MeshCredentials, maxAddresses, meshIn, readJoinCode } from './home/join-code.ts';
 import { joinMesh } from './home/mesh.ts';
 import { isDialable } from './network/address.ts';
 import { takesConnection } from './network/dialing/probe.ts';
@@ -37,7 +37,7 @@ function dialable(text: string): string {
   );
 }
 
-async function accept(home: Home, invitation: Invitation, name: string): Promise<Mesh> {
+async function accept(home: Home, invitation: Invitation, name: string): Promise<MeshCredentials> {
   const { secret, inviter, addresses } = invitation;
   const { privateKey } = await loadIdentity(home);
   const call = {

@@ -1,5 +1,5 @@
 import type { Now, PeerId } from '../protocol/values/ids.ts';
-import type { Allowances } from './allowances.ts';
+import type { MemberRateLimiter } from './allowances.ts';
 import type { Core } from './core/core.ts';
 import type { Effect, Input } from './core/step/io.ts';
 import type { DurableRecord } from './core/step/stored.ts';
@@ -15,7 +15,7 @@ export interface MailboxParts {
   readonly core: Pick<Core, 'step'>;
   readonly store: Pick<Store, 'write'>;
   readonly now: () => Now;
-  readonly allowances: Pick<Allowances, 'isGreedy' | 'onAnswers'>;
+  readonly allowances: Pick<MemberRateLimiter, 'isGreedy' | 'onAnswers'>;
   /** Carries out the effects of a batch of steps, in order. Everything that the steps persisted is on disk by then. */
   readonly perform: (actions: readonly Action[]) => void;
   /** A disk write failed. The peer must not send or do anything more, since its promises cannot be kept. */

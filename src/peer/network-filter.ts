@@ -27,7 +27,7 @@ export interface FilterParts {
   readonly log: (level: 'debug' | 'warn', event: string, facts: Readonly<Record<string, unknown>>) => void;
 }
 
-export interface Refusal {
+export interface RejectedMessage {
   readonly peer: PeerId;
   readonly reason: string;
 }
@@ -85,7 +85,7 @@ export class NetworkFilter {
     return this.#hellos.get(peer) ?? null;
   }
 
-  refused(): readonly Refusal[] {
+  refused(): readonly RejectedMessage[] {
     return [...this.#refused].map(([peer, reason]) => ({ peer, reason }));
   }
 

@@ -5,7 +5,7 @@ import { type PeerId, shortPeer } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { View } from './core/view.ts';
-import type { Obstacle } from './network/obstacles.ts';
+import type { ConnectionObstacle } from './network/obstacles.ts';
 
 /** People do not set clocks to the second, and a few minutes make no difference. */
 const toleranceMs = 5 * 60_000;
@@ -46,11 +46,11 @@ interface SandboxGone {
 }
 
 /** Something a person must fix before the PCs can work together. */
-export type Problem = Obstacle | ClockProblem | ExcessProblem | LockedOut | Failing | SandboxGone;
+export type Problem = ConnectionObstacle | ClockProblem | ExcessProblem | LockedOut | Failing | SandboxGone;
 
 interface Signs {
   readonly isRefused: boolean;
-  readonly obstacles: readonly Obstacle[];
+  readonly obstacles: readonly ConnectionObstacle[];
   /** The peers that send too much. */
   readonly slowed: readonly PeerId[];
 }
@@ -75,7 +75,7 @@ export function problemsOf(
 }
 
 /** If this PC cannot send, the others and their firewalls are not to blame. */
-export const withoutEffects = (obstacles: readonly Obstacle[]): readonly Obstacle[] =>
+export const withoutEffects = (obstacles: readonly ConnectionObstacle[]): readonly ConnectionObstacle[] =>
   obstacles.some(({ type }) => type === 'sending-refused')
     ? obstacles.filter(({ type }) => type !== 'no-answer' && type !== 'takes-no-connection')
     : obstacles;

@@ -1,10 +1,10 @@
 import { openTask, type Task, type Verify } from '../protocol/record.ts';
 import type { Stored } from './core/step/stored.ts';
 import { registerKey, taskKey } from './store/format.ts';
-import type { Found, Loss, Store, Unreadable } from './store/store.ts';
+import type { Loss, Store, StoreContents, Unreadable } from './store/store.ts';
 
 /** What this start found on disk. */
-export interface Restored {
+export interface RestoredState {
   readonly incarnation: number;
   readonly stored: Stored;
   readonly tasks: readonly Task[];
@@ -24,7 +24,7 @@ export async function restore(
   store: Store,
   verify: Verify,
   keepsIdentity: (loss: Loss | null) => Promise<boolean> = async () => true,
-): Promise<Restored> {
+): Promise<RestoredState> {
   const found = await store.open();
   try {
     const { tasks, invalid } = openTasks(found, verify);
@@ -40,7 +40,10 @@ export async function restore(
   }
 }
 
-function openTasks({ stored }: Found, verify: Verify): { readonly tasks: Task[]; readonly invalid: Unreadable[] } {
+function openTasks(
+  { stored }: StoreContents,
+  verify: Verify,
+): { readonly tasks: Task[]; readonly invalid: Unreadable[] } {
   const [tasks, invalid]: [Task[], Unreadable[]] = [[], []];
   for (const { task: id, record } of stored.tasks) {
     const task = openTask(record, verify);
@@ -55,7 +58,7 @@ function openTasks({ stored }: Found, verify: Verify): { readonly tasks: Task[];
 const withoutVotes = ['knowledge', 'submission', 'peer', 'spend', 'quota', 'tombstone', 'watch'];
 
 /** A vote is lost with its register or with the record of its task. An unknown record may have contained one. */
-function lacksVotes({ stored }: Found, unreadable: readonly Unreadable[]): boolean {
+function lacksVotes({ stored }: StoreContents, unreadable: readonly Unreadable[]): boolean {
   const votedOn = new Set(stored.registers.map(({ task }) => taskKey(task)));
   return unreadable.some(({ key }) =>
     key.startsWith('task!') ? votedOn.has(key) : !withoutVotes.some((kind) => key.startsWith(`${kind}!`)),

@@ -3,7 +3,7 @@ import type { PeerId } from '../protocol/values/ids.ts';
 import type { Copies } from './checkpoints/copies.ts';
 import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';
-import type { Refusal } from './network-filter.ts';
+import type { RejectedMessage } from './network-filter.ts';
 import type { Problem } from './problems.ts';
 import type { GiveReview } from './reviews.ts';
 
@@ -30,7 +30,7 @@ export interface PeerService {
   /** What this peer knows now. */
   view(): View;
   /** Peers that were recently refused, and why, such as another protocol version. */
-  refused(): readonly Refusal[];
+  refused(): readonly RejectedMessage[];
   /** What a person must fix before the PCs can work together. Empty if nothing is wrong. */
   problems(): readonly Problem[];
   /** @throws ControlError `stopping` if the peer stops before it replies. */

@@ -4,7 +4,7 @@ import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { leftUsd } from '../protocol/values/money.ts';
-import type { Allowance } from './allowances.ts';
+import type { MemberLimit } from './allowances.ts';
 import { Copies } from './checkpoints/copies.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
 import { Core } from './core/core.ts';
@@ -13,7 +13,7 @@ import type { View } from './core/view.ts';
 import { Driver, type Log, readClocks } from './driver.ts';
 import type { Files, Network } from './network/network.ts';
 import type { Problem } from './problems.ts';
-import type { Restored } from './restore.ts';
+import type { RestoredState } from './restore.ts';
 import { type AskForReview, Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
@@ -37,7 +37,7 @@ export interface PeerOptions
   readonly network: Network;
   readonly store: Store;
   /** From the same store, which this process has locked. */
-  readonly restored: Restored;
+  readonly restored: RestoredState;
   /** Called once the store is locked, because it ends processes that an earlier peer of this home left running. */
   readonly agents: (
     files: Pick<Copies, 'keep' | 'fetch'>,
@@ -48,7 +48,7 @@ export interface PeerOptions
   /** Hands over other versions of this program. Absent if this peer takes none. */
   readonly programs?: Files;
   /** What each other member may use of this peer's time. Default: enough for any healthy one. */
-  readonly allowance?: Allowance;
+  readonly allowance?: MemberLimit;
   /** Found before the start. They last as long as this peer. */
   readonly startProblems?: readonly Problem[];
   readonly log: Log;

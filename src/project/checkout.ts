@@ -9,7 +9,7 @@ import type { Obstacle } from '../protocol/causes.ts';
 import type { Repository } from '../protocol/record.ts';
 import { programIn } from '../sandbox/processes/search-path.ts';
 import { homeIn, noSandbox, type Sandbox } from '../sandbox/sandbox.ts';
-import { type Command, command, type Suite } from './ecosystems/ecosystem.ts';
+import { command, type ProjectCommand, type Suite } from './ecosystems/ecosystem.ts';
 import { findProjects, type Project, projectsAround } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { Installer, type SetupStep, type Warm } from './setup/installer.ts';
@@ -48,7 +48,7 @@ export class Checkout {
   readonly #options: CheckoutOptions;
   readonly #projects: readonly Project[];
   readonly #installer: Installer;
-  readonly #custom: Command | false | null;
+  readonly #custom: ProjectCommand | false | null;
   #lent: readonly LentFile[] = [];
 
   private constructor(
@@ -56,7 +56,7 @@ export class Checkout {
     tree: Tree,
     projects: readonly Project[],
     toolchain: Toolchain,
-    custom: Command | false | null,
+    custom: ProjectCommand | false | null,
   ) {
     this.#options = options;
     this.tree = tree;
@@ -170,7 +170,7 @@ export class Checkout {
     return this.#installer.obstacle ?? this.toolchain.missing;
   }
 
-  canRun(one: Command): Promise<boolean> {
+  canRun(one: ProjectCommand): Promise<boolean> {
     return canRun(one, this.tree.clone, this.toolchain.folders);
   }
 
@@ -200,7 +200,7 @@ async function identityOf(name: string, path: readonly string[]): Promise<string
 const environmentSchema = z.object({ install: z.string().min(1).max(10_000).regex(/\S/) });
 
 /** The repository's own command was written for a machine that is thrown away, so it needs a sandbox. */
-async function customSetup(top: Tree, { settings, sandbox }: CheckoutOptions): Promise<Command | false | null> {
+async function customSetup(top: Tree, { settings, sandbox }: CheckoutOptions): Promise<ProjectCommand | false | null> {
   const own =
     sandbox.name === noSandbox.name ? null : parseAs(environmentSchema, await top.read('.cursor/environment.json'));
   const line = settings.setup ?? own?.install ?? null;

@@ -1,7 +1,7 @@
 import type { Forge, PullRequestDraft } from '../../src/agents/forge/forge.ts';
 import { tipIn } from '../../src/agents/forge/git-branches.ts';
 import { GitError, git } from '../../src/git/git.ts';
-import type { Reply } from '../../src/github/text/replies.ts';
+import type { ReviewReply } from '../../src/github/text/replies.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { person } from './support.ts';
@@ -10,7 +10,7 @@ import { person } from './support.ts';
 export class PathForge implements Forge {
   readonly opensPullRequests: boolean;
   readonly pulls: Pick<PullRequestDraft, 'branch' | 'title' | 'body' | 'draft'>[] = [];
-  readonly replies: Reply[] = [];
+  readonly replies: ReviewReply[] = [];
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
   /** Thrown by the next calls, first in first out. */
@@ -68,7 +68,7 @@ export class PathForge implements Forge {
     return { type: 'pushed' };
   }
 
-  async reply(_pull: number, replies: readonly Reply[]): Promise<void> {
+  async reply(_pull: number, replies: readonly ReviewReply[]): Promise<void> {
     this.#fail('open');
     this.replies.push(...replies);
   }

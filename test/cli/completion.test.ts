@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Shell, Shells } from '../../src/cli/completion/scripts.ts';
+import { type ShellName, Shells } from '../../src/cli/completion/scripts.ts';
 import { cancel, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { draft, FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -102,18 +102,18 @@ describe('`peer completion`', () => {
 });
 
 /** Starts an interactive shell without the user's settings. */
-const interactive: Readonly<Record<Shell, string>> = {
+const interactive: Readonly<Record<ShellName, string>> = {
   bash: `bash --norc --noprofile -i`,
   zsh: `zsh -f -i`,
   fish: `fish --no-config -i`,
 };
-const load: Readonly<Record<Shell, string>> = {
+const load: Readonly<Record<ShellName, string>> = {
   bash: 'eval "$(peer completion bash)"',
   zsh: 'eval "$(peer completion zsh)"',
   fish: 'peer completion fish | source',
 };
 
-function isInstalled(shell: Shell): boolean {
+function isInstalled(shell: ShellName): boolean {
   try {
     return execFileSync(shell, ['-c', 'echo yes'], { encoding: 'utf8' }) === 'yes\n';
   } catch {

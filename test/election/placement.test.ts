@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   answerFor,
-  type Bidder,
+  type BidInput,
   type Decliner,
   decline,
   groupDeclines,
@@ -17,7 +17,7 @@ import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ada, bob, cyd, dan, fivePeers } from './peers.ts';
 
-const bidderOf = (overrides: Partial<Bidder> = {}): Bidder => ({
+const bidderOf = (overrides: Partial<BidInput> = {}): BidInput => ({
   specialties: ['general'],
   capacity: 1,
   running: 0,
@@ -28,12 +28,12 @@ const bidderOf = (overrides: Partial<Bidder> = {}): Bidder => ({
 });
 const wants = (specialties: readonly string[], explicit = false): Requirement => ({ specialties, explicit });
 
-function bidFor(requirement: Requirement, bidder: Partial<Bidder> = {}): Bid {
+function bidFor(requirement: Requirement, bidder: Partial<BidInput> = {}): Bid {
   const answer = answerFor(requirement, bidderOf(bidder));
   if (answer.type !== 'bid') throw new Error(answer.why.code);
   return answer;
 }
-const partsFor = (requirement: Requirement, bidder: Partial<Bidder> = {}): ScoreParts =>
+const partsFor = (requirement: Requirement, bidder: Partial<BidInput> = {}): ScoreParts =>
   bidFor(requirement, bidder).parts;
 
 const busy = decline({ code: 'busy', running: 1, capacity: 1 });

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { commitSession, packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import type { Progress } from '../../src/git/workspace/workspace-parts.ts';
+import type { PackedWork } from '../../src/git/workspace/workspace-parts.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { MarkVariable } from '../../src/sandbox/processes/processes.ts';
@@ -26,12 +26,12 @@ const elsewhere = async (): Promise<string> => {
   return (await mirrors.refresh({ url: origin, authorization: null }, null, signal)).dir;
 };
 type WhileStill = <T>(read: () => Promise<T>) => Promise<T>;
-const pack = async (whileStill: WhileStill = (read) => read()): Promise<Progress> => {
+const pack = async (whileStill: WhileStill = (read) => read()): Promise<PackedWork> => {
   const progress = await workspace.pack({ hasSession: true, commit: null, finished: false, whileStill }, signal);
   if (progress === null) throw new Error('nothing was packed');
   return progress;
 };
-const unpack = async (progress: Pick<Progress, 'file' | 'commit'>, to = 'restored') => {
+const unpack = async (progress: Pick<PackedWork, 'file' | 'commit'>, to = 'restored') => {
   const scratch = join(folder.path, `${to}-scratch`);
   mkdirSync(scratch);
   const gitDir = join(folder.path, `${to}.git`);
@@ -159,7 +159,7 @@ describe('a checkpoint', () => {
 });
 
 describe('an attempt that continues from a checkpoint', () => {
-  const goOn = async (progress: Progress): Promise<Workspace> => {
+  const goOn = async (progress: PackedWork): Promise<Workspace> => {
     const saved = { file: progress.file, base: workspace.base.commit, commit: progress.commit, withSession: true };
     return workspacesIn(join(folder.path, 'other-home')).open(requestFor(origin, { attempt: 2, saved }));
   };
@@ -195,7 +195,7 @@ describe('a damaged checkpoint', () => {
   test('that lacks the commit it names is refused', async () => {
     agent('echo b > b.txt');
     const progress = await pack();
-    const other = 'f'.repeat(40) as Progress['commit'];
+    const other = 'f'.repeat(40) as PackedWork['commit'];
     await expect(unpack({ ...progress, commit: other })).rejects.toMatchObject({ code: 'bad-checkpoint' });
   });
 

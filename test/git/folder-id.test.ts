@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Access } from '../../src/agents/attempt/access.ts';
+import { RepositoryAccess } from '../../src/agents/attempt/access.ts';
 import { folderId } from '../../src/git/folder-id.ts';
 import type { Cause } from '../../src/protocol/causes.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';
@@ -19,7 +19,7 @@ describe.skipIf(folderId('/') === null)('the folder of a task that another peer 
 
   const noAccess = (path: string, folder: string | null): Cause | null => {
     const forge = { remote: () => ({ url: path, authorization: null }) } as never;
-    const access = new Access('me' as HostId, () => forge, { has: () => false } as never);
+    const access = new RepositoryAccess('me' as HostId, () => forge, { has: () => false } as never);
     return access.aptitude({ type: 'path', path, host: 'asked' as HostId, ...(folder !== null && { folder }) })
       .noAccess;
   };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fetchIssue, type Reading } from '../../src/github/issues.ts';
+import { fetchIssue, type IssueReadOptions } from '../../src/github/issues.ts';
 import type { Trigger } from '../../src/protocol/record.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { name, Setup } from '../agents/forge/github-setup.ts';
@@ -17,7 +17,7 @@ const issue = (changes: Partial<FakeIssue> = {}): FakeIssue => ({
   ...changes,
 });
 
-async function read(changes: Partial<FakeIssue>, reading?: Reading, token?: string | null) {
+async function read(changes: Partial<FakeIssue>, reading?: IssueReadOptions, token?: string | null) {
   await using setup = await Setup.start({ issues: [issue(changes)], people });
   const snapshot = await fetchIssue(setup.env(token), name, 7, reading);
   return { ...snapshot, requests: setup.github.requests.map(({ operation }) => operation) };

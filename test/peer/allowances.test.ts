@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { Allowances, usualAllowance } from '../../src/peer/allowances.ts';
+import { MemberRateLimiter, usualAllowance } from '../../src/peer/allowances.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 
 const [laptop, attic] = ['laptop', 'attic'] as unknown as readonly [PeerId, PeerId];
 let nowMs = 0;
-const allowances = (): Allowances => new Allowances(usualAllowance, () => nowMs);
+const allowances = (): MemberRateLimiter => new MemberRateLimiter(usualAllowance, () => nowMs);
 
 it('a PC that sends its 10,000 tasks at once, or finishes 100 tasks at once, never has to wait', () => {
   const some = allowances();

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createVerify, temporaryIdentity } from '../../src/peer/home/identity.ts';
-import { type Restored, restore } from '../../src/peer/restore.ts';
+import { type RestoredState, restore } from '../../src/peer/restore.ts';
 import type { Loss } from '../../src/peer/store/store.ts';
 import { signTask, type Task } from '../../src/protocol/record.ts';
 import { toBytes } from '../../src/protocol/values/cbor.ts';
@@ -44,7 +44,7 @@ describe('the start of a peer', () => {
   const spoil = (...keys: readonly string[]): void => {
     for (const key of keys) disk.entries.set(key, new Uint8Array([0xff]));
   };
-  const start = async (keepsIdentity = true): Promise<Restored & { readonly loss: Loss | null }> => {
+  const start = async (keepsIdentity = true): Promise<RestoredState & { readonly loss: Loss | null }> => {
     const store = new MemoryStore(disk);
     let loss: Loss | null = null;
     const restored = await restore(store, createVerify(), async (found) => {

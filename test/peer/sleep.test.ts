@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Allowances } from '../../src/peer/allowances.ts';
+import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Core } from '../../src/peer/core/core.ts';
 import type { Input } from '../../src/peer/core/step/io.ts';
 import { Mailbox } from '../../src/peer/mailbox.ts';
@@ -44,7 +44,7 @@ describe('the mailbox', () => {
     const mailbox = new Mailbox({
       core,
       store: { write: async () => {} },
-      allowances: new Allowances(),
+      allowances: new MemberRateLimiter(),
       now: () => clocks.shift() ?? at(20, 30_020),
       perform: () => {},
       onFatal: (error) => {

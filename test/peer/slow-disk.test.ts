@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Allowances } from '../../src/peer/allowances.ts';
+import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Core } from '../../src/peer/core/core.ts';
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import { readClocks } from '../../src/peer/driver.ts';
@@ -35,7 +35,7 @@ function mailboxFor(...steps: (readonly Effect[])[]) {
     void seen.push(...actions.map((one) => (one.type === 'send' ? one.message.type : one.type)));
   const onFatal = (error: unknown): void => void seen.push(String(error));
   const mailbox = new Mailbox({
-    allowances: new Allowances(),
+    allowances: new MemberRateLimiter(),
     core,
     store: { write },
     now: readClocks,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Allowances } from '../../src/peer/allowances.ts';
+import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import { encodeGossip, encodeMessage } from '../../src/protocol/codec.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
@@ -11,7 +11,7 @@ const [pcs, tasks] = [12, 40];
 
 /** What the peers of a healthy mesh use of each other's allowances. */
 class Books {
-  readonly #books = new Map<string, Allowances>();
+  readonly #books = new Map<string, MemberRateLimiter>();
   readonly #sizes = new WeakMap<object, number>();
   readonly #names: readonly string[];
   world: World | null = null;
@@ -20,7 +20,8 @@ class Books {
 
   constructor(names: readonly string[]) {
     this.#names = names;
-    for (const name of names) this.#books.set(peerIdOf(name), new Allowances(undefined, () => this.world?.nowMs ?? 0));
+    for (const name of names)
+      this.#books.set(peerIdOf(name), new MemberRateLimiter(undefined, () => this.world?.nowMs ?? 0));
   }
 
   note(name: string, effect: Effect): void {
@@ -45,7 +46,7 @@ class Books {
     }
   }
 
-  #check(book: Allowances | undefined, from: PeerId): void {
+  #check(book: MemberRateLimiter | undefined, from: PeerId): void {
     if (book?.isGreedy(from)) this.greedy.add(from);
   }
 

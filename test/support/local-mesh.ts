@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Allowance } from '../../src/peer/allowances.ts';
+import type { MemberLimit } from '../../src/peer/allowances.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
 import { createVerify, type Identity, temporaryIdentity } from '../../src/peer/home/identity.ts';
 import { restore } from '../../src/peer/restore.ts';
@@ -74,7 +74,7 @@ export class LocalMesh implements AsyncDisposable {
   async start(
     { name, identity, disk, sync }: Pc,
     timing: Partial<Timing> = {},
-    allowance?: Allowance,
+    allowance?: MemberLimit,
   ): Promise<LocalPeer> {
     const lines: Line[] = [];
     const network = this.hub.network(identity.peer);

@@ -1,13 +1,13 @@
 import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
 import {
+  type BatchOperation,
   type Counts,
   countsOperation,
-  type Operation,
   operationsOf,
   readContents,
   setAside,
 } from '../../src/peer/store/format.ts';
-import { type Found, type Store, StoreError } from '../../src/peer/store/store.ts';
+import { type Store, type StoreContents, StoreError } from '../../src/peer/store/store.ts';
 import { byText } from '../../src/protocol/values/ids.ts';
 
 /** What survives a crash: the synced bytes, and the owner of the lock. */
@@ -34,7 +34,7 @@ export class MemoryStore implements Store {
     this.sync = sync;
   }
 
-  async open(): Promise<Found> {
+  async open(): Promise<StoreContents> {
     if (this.disk.holder !== null) throw new StoreError('locked', 'memory', 'another store has this disk open');
     this.disk.holder = this;
     const sorted = [...this.disk.entries].sort(([a], [b]) => byText(a, b));
@@ -71,7 +71,7 @@ export class MemoryStore implements Store {
     if (this.disk.holder === this) this.disk.holder = null;
   }
 
-  private async apply(operations: readonly Operation[]): Promise<void> {
+  private async apply(operations: readonly BatchOperation[]): Promise<void> {
     await this.sync();
     if (this.disk.holder !== this) return new Promise(() => {});
     for (const operation of operations) {

@@ -14,7 +14,7 @@ import type { ForgeFor } from '../forge/forge.ts';
 const LookForMs = 1_000;
 
 /** Knows which repositories this PC can work on. It answers at once, because bids wait for the answer. */
-export class Access {
+export class RepositoryAccess {
   readonly #host: HostId;
   readonly #forgeFor: ForgeFor;
   readonly #mirrors: Mirrors;

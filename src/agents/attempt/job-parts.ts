@@ -14,12 +14,12 @@ import type { Forge } from '../forge/forge.ts';
 import { identityFor } from '../publish/identity.ts';
 import type { Preflight } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
-import { Access } from './access.ts';
+import { RepositoryAccess } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
 import type { AgentRunnerOptions } from './runner.ts';
 
 /** What an attempt works with. */
-export interface Means {
+export interface AttemptResources {
   readonly executor: Executor;
   readonly publisher: Publisher;
   readonly forge: Forge;
@@ -69,7 +69,7 @@ export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
     ...all,
     mirrors,
     workspaces: new Workspaces(home, mirrors, fateOf, all.sandboxes.isInPlace !== true),
-    access: new Access(host, forgeFor, mirrors),
+    access: new RepositoryAccess(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
     warm: new WarmCache(home, freeBytes),
     baseResults: new BaseResults(),

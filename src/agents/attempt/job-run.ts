@@ -42,9 +42,9 @@ import { spentReason } from './agent-runs.ts';
 import { withAttachments, withDescription } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
-import type { JobParts, Means, StepParts } from './job-parts.ts';
+import type { AttemptResources, JobParts, StepParts } from './job-parts.ts';
 import { Notes } from './notes.ts';
-import { type Opened, openWorkspace } from './opening.ts';
+import { type OpenedWorkspace, openWorkspace } from './opening.ts';
 import { ProgressTeller } from './progress.ts';
 import { type Finished, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
 
@@ -144,7 +144,7 @@ export class JobRun {
     }
   }
 
-  async #inWorkspace(means: Means): Promise<Ending> {
+  async #inWorkspace(means: AttemptResources): Promise<Ending> {
     const opened = await this.#open(means);
     const { workspace, saved } = opened;
     let ending: Ending | null = null;
@@ -180,7 +180,7 @@ export class JobRun {
     }
   }
 
-  async #open({ executor, preflight: checked }: Means): Promise<Opened> {
+  async #open({ executor, preflight: checked }: AttemptResources): Promise<OpenedWorkspace> {
     const opened = await openWorkspace({
       ...this.#parts,
       job: this.#job,
@@ -194,7 +194,7 @@ export class JobRun {
     return opened;
   }
 
-  async #runAgent(workspace: Workspace, means: Means, refusals: readonly string[] = []): Promise<Ending> {
+  async #runAgent(workspace: Workspace, means: AttemptResources, refusals: readonly string[] = []): Promise<Ending> {
     const { executor, publisher, forge, sandbox, template } = means;
     const spent = spentReason(this.#job, executor);
     if (spent !== null) return failed(spent, null, true);
@@ -309,7 +309,7 @@ export class JobRun {
    * I3: the commit carries this attempt's number, even if an earlier attempt did the work, because the fence compares
    * attempt numbers.
    */
-  async #publishSaved(workspace: Workspace, { attempt }: Checkpoint, means: Means): Promise<Ending> {
+  async #publishSaved(workspace: Workspace, { attempt }: Checkpoint, means: AttemptResources): Promise<Ending> {
     this.#say(`publishing what attempt ${attempt} has finished`);
     const verified = workspace.saved?.verified ?? null;
     const snapshot = await workspace.snapshot(this.#signal, verified);
@@ -324,7 +324,7 @@ export class JobRun {
     });
   }
 
-  async #publish(workspace: Workspace, means: Means, work: FinishedWork): Promise<Ending> {
+  async #publish(workspace: Workspace, means: AttemptResources, work: FinishedWork): Promise<Ending> {
     const parts = { ...means, task: this.#job.task, workspace, signal: this.#signal };
     return this.#withCost(await publishWork({ ...parts, say: (text) => this.#say(text) }, work));
   }

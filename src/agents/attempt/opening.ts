@@ -25,7 +25,7 @@ export interface OpeningParts
   readonly executor: Executor;
 }
 
-export interface Opened {
+export interface OpenedWorkspace {
   readonly workspace: Workspace;
   /** What the task has published already. Null for follow-ups. */
   readonly result: PublishedResult | null;
@@ -40,7 +40,7 @@ export interface Opened {
  * the last checkpoint, or the repository alone. A follow-up on a pull request continues the session of the work before
  * it.
  */
-export async function openWorkspace(parts: OpeningParts): Promise<Opened> {
+export async function openWorkspace(parts: OpeningParts): Promise<OpenedWorkspace> {
   const { job, say } = parts;
   const { saved } = job;
   if (parts.identity.isUnsigned) say('its commits will not be signed, because git cannot use your key without you');
@@ -119,7 +119,7 @@ type Earlier = Partial<Pick<OpenRequest, 'saved' | 'keptOf' | 'published'>>;
 async function open(
   parts: OpeningParts,
   { saved = null, keptOf = null, published = null }: Earlier,
-): Promise<Omit<Opened, 'saved'>> {
+): Promise<Omit<OpenedWorkspace, 'saved'>> {
   const { job, event, remote, executor, workspaces, identity, subjectLike, backoffMs, signal } = parts;
   const { task, attempt } = job;
   const { session, coAuthor = null } = executor;

@@ -30,7 +30,7 @@ import type { ForgeFor } from '../forge/forge.ts';
 import type { identityFor } from '../publish/identity.ts';
 import type { AskForReview, GiveReview } from '../review/for-others.ts';
 import { reviewForOthers } from '../review/for-others.ts';
-import type { Catalogue } from '../specialists/catalogue.ts';
+import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
 import { type JobParts, partsOf } from './job-parts.ts';
 import { JobRun } from './job-run.ts';
 
@@ -50,7 +50,7 @@ export interface AgentRunnerOptions {
   readonly askForReview?: AskForReview;
   readonly forgeFor: ForgeFor;
   readonly files: CheckpointFiles;
-  readonly specialists: Catalogue;
+  readonly specialists: SpecialistCatalogue;
   /** The model for tasks that name none. Null: the specialist or the agent chooses. */
   readonly model?: string | null;
   /** How much of a plan is kept for its owner. */

@@ -1,5 +1,5 @@
 import { type Complaint, complaintText, describeComplaint } from '../../git/commit/complaint.ts';
-import type { Snapshot } from '../../git/commit/snapshot.ts';
+import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { onlyWorkflows } from '../../git/commit/workflows.ts';
 import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
 import { testMs } from '../../project/shell/shell.ts';
@@ -16,7 +16,7 @@ import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/second-look.ts';
 import { afterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import type { AttemptTests, Change } from '../testing/attempt-tests.ts';
+import type { AttemptTests, ChangeUnderTest } from '../testing/attempt-tests.ts';
 import { describeVerdict, fixText } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobParts, StepParts } from './job-parts.ts';
@@ -56,7 +56,7 @@ export type WorkOutcome =
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
 
 /** A result that can be published, a complaint about work that cannot, or the end of the attempt. */
-type Judged = WorkOutcome | Extract<Snapshot, { type: 'complaint' }>;
+type Judged = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
 /** Whether the work was saved before the tests ran. What the tests have changed since then is not worth saving. */
 export function isSaved(outcome: WorkOutcome): boolean {
@@ -255,7 +255,7 @@ export class WorkLoop {
   }
 
   /** Work that is as it was at the last test has the same verdict. */
-  async #verify(change: Change): Promise<Verdict> {
+  async #verify(change: ChangeUnderTest): Promise<Verdict> {
     const { job, tests, checkpointer } = this.#parts;
     const last = this.#lastTested;
     this.#isStuck = last?.content === change.content;

@@ -1,13 +1,13 @@
 import { messageOf } from '../../base/exit.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import type { Progress, Saving } from '../../git/workspace/workspace-parts.ts';
+import type { PackedWork, SaveOptions } from '../../git/workspace/workspace-parts.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import type { CheckpointFiles } from './files.ts';
 
-export interface CheckpointerParts extends Pick<Saving, 'whileStill'> {
+export interface CheckpointerParts extends Pick<SaveOptions, 'whileStill'> {
   readonly job: Job;
   readonly workspace: Workspace;
   /** The format of the session; null if the executor has no sessions. */
@@ -110,7 +110,7 @@ export class Checkpointer {
   }
 
   /** Finished work is always saved, even if its content has not changed. */
-  async #keep(progress: Progress, finished: boolean): Promise<void> {
+  async #keep(progress: PackedWork, finished: boolean): Promise<void> {
     const { file, content, commit, hasSession, leftOutBytes, secretInSession } = progress;
     const { job, workspace, sessionKind, heard, files, report, note } = this.#parts;
     if (content === this.#last && !finished) return;

@@ -1,4 +1,4 @@
-import type { Identity } from '../../git/commit/commit.ts';
+import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
@@ -130,7 +130,7 @@ export interface Executor {
   /** Names the format of the files in `sessionDir`; null if the executor keeps none. */
   readonly session: string | null;
   /** The agent as a co-author of its commits. Absent if it is not credited. */
-  readonly coAuthor?: Identity;
+  readonly coAuthor?: GitIdentity;
   /** Its work costs nothing more, as with a plan. */
   readonly isPrepaid?: boolean;
   /** Whether the executor can run on this PC now. */

@@ -2,7 +2,7 @@ import type { Checks } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
 import type { Picture } from '../../github/attachments.ts';
 import type { CommitRules } from '../../github/patterns.ts';
-import type { Reply } from '../../github/text/replies.ts';
+import type { ReviewReply } from '../../github/text/replies.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Fork, Repository } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
@@ -78,7 +78,7 @@ export interface Forge {
   /** Opens a pull request. If the task or a duplicate of it already has one, in any state, returns that one instead. */
   openPullRequest(draft: PullRequestDraft): Promise<TaskResult>;
   /** Replies to reviewers of a pull request. Leaves out replies that are already there. */
-  reply(pull: number, replies: readonly Reply[]): Promise<void>;
+  reply(pull: number, replies: readonly ReviewReply[]): Promise<void>;
   /** Turns a draft into a normal pull request. Call it when the tests pass. */
   markReady(pull: number): Promise<void>;
 }

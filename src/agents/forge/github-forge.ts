@@ -16,7 +16,7 @@ import { mayPush, rightsIn } from '../../github/api/rights.ts';
 import { loadFile, loadPicture, type Picture } from '../../github/attachments.ts';
 import { type CommitRules, noCommitRules } from '../../github/patterns.ts';
 import { commitRules } from '../../github/rulesets.ts';
-import { outsideThread, type Reply } from '../../github/text/replies.ts';
+import { outsideThread, type ReviewReply } from '../../github/text/replies.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { BranchTip, Forge, PullRequestDraft, Push, Pushed } from './forge.ts';
@@ -228,13 +228,13 @@ export class GitHubForge implements Forge {
     return messages.some((message) => isWorkOf(draft, message));
   }
 
-  async reply(pull: number, replies: readonly Reply[]): Promise<void> {
+  async reply(pull: number, replies: readonly ReviewReply[]): Promise<void> {
     const { owner, name } = await this.#present().facts;
     const present = { owner: owner.login, name };
     const known = await this.#github.reviewComments(present, pull);
     const issues = new IssueClient(this.#github.octokit, present);
     const conversation = replies.length === 0 ? [] : await issues.comments(pull);
-    const isSaid = ({ marker }: Reply): boolean => conversation.some(({ body }) => body?.includes(marker));
+    const isSaid = ({ marker }: ReviewReply): boolean => conversation.some(({ body }) => body?.includes(marker));
     for (const reply of replies) {
       const { comment, body, marker } = reply;
       if (comment === null) {

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
-import { commitTree, type Identity, meshIdentity } from '../../git/commit/commit.ts';
+import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';
@@ -15,7 +15,7 @@ import { settingFor } from '../intake/repository.ts';
 export async function identityFor(
   repository: Repository,
   signOff: Readonly<Record<string, boolean>> = {},
-): Promise<Identity> {
+): Promise<GitIdentity> {
   const cwd = repository.type === 'path' ? repository.path : '/';
   const settings = await userSettings(cwd);
   const [name, email] = [settings.get('user.name') ?? '', settings.get('user.email') ?? ''];
@@ -28,7 +28,7 @@ export async function identityFor(
 }
 
 /** Signs an empty commit. A key may need a password, and nobody is there to enter it. */
-async function canSign(identity: Identity): Promise<boolean> {
+async function canSign(identity: GitIdentity): Promise<boolean> {
   const gitDir = await mkdtemp(join(tmpdir(), 'signing-'));
   try {
     await git(['init', '--quiet', '--bare', gitDir], { cwd: gitDir });

@@ -1,6 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { commitTree, type Identity, readMessage } from '../../git/commit/commit.ts';
+import { commitTree, type GitIdentity, readMessage } from '../../git/commit/commit.ts';
 import { applied } from '../../git/commit/rewritten.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { found, line } from '../../git/git-answers.ts';
@@ -10,7 +10,7 @@ import { Refusal } from '../forge/refusal.ts';
 
 interface Parts {
   readonly workspace: Workspace;
-  readonly identity: Identity;
+  readonly identity: GitIdentity;
   readonly signal: AbortSignal;
 }
 

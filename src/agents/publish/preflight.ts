@@ -1,5 +1,5 @@
 import { allEnded } from '../../base/all-ended.ts';
-import type { Identity } from '../../git/commit/commit.ts';
+import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
 import { describePattern, matches, noCommitRules } from '../../github/patterns.ts';
 import { conventionalTitle } from '../../github/text/conventional.ts';
@@ -10,7 +10,7 @@ import { labelsOf, titleFor } from './title.ts';
 
 /** What is known about publishing before an agent starts. */
 export interface Preflight {
-  readonly identity: Identity;
+  readonly identity: GitIdentity;
   readonly remote: GitRemote;
   /** The rules that the agent must keep. */
   readonly notes: readonly string[];
@@ -21,7 +21,7 @@ export interface Preflight {
 }
 
 /** Asks the forge what it will demand. @throws ForgeError, and Refusal if no work of this PC could be pushed. */
-export async function preflight(forge: Forge, task: Task, author: Promise<Identity>): Promise<Preflight> {
+export async function preflight(forge: Forge, task: Task, author: Promise<GitIdentity>): Promise<Preflight> {
   const [identity, remote, , rules = noCommitRules] = await allEnded([
     author,
     forge.remote(),

@@ -1,6 +1,6 @@
 import { pauseAfter, retrying } from '../../base/retry.ts';
 import type { Checks } from '../../git/commit/commit.ts';
-import { type Changes, repliesTo, splitReplies } from '../../github/text/replies.ts';
+import { type ChangeSummary, repliesTo, splitReplies } from '../../github/text/replies.ts';
 import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import { branchesOf } from '../../protocol/record.ts';
@@ -222,7 +222,7 @@ export class Publisher {
   }
 
   /** People have commented on the issue while the agent worked. The answers are on the pull request. */
-  #repliesOnIssue({ pullRequest }: TaskResult, said: ReturnType<typeof splitReplies>, changes: Changes) {
+  #repliesOnIssue({ pullRequest }: TaskResult, said: ReturnType<typeof splitReplies>, changes: ChangeSummary) {
     const { source } = this.#parts.job.task.body;
     const comments = [...this.#parts.comments()];
     if (source.type !== 'issue' || pullRequest === null || comments.length === 0) return [];

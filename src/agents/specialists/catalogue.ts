@@ -19,10 +19,10 @@ import {
 const general = 'general';
 
 /** The specialists of this PC: the built-in ones and the person's own. */
-export type Catalogue = SpecialistFolder;
+export type SpecialistCatalogue = SpecialistFolder;
 
 /** Reads the specialists of this PC. `home` is the peer's state folder. It need not exist. */
-export async function readCatalogue(home: string): Promise<Catalogue> {
+export async function readCatalogue(home: string): Promise<SpecialistCatalogue> {
   return joined(await builtInSpecialists(), await ownSpecialists(home));
 }
 
@@ -41,7 +41,7 @@ export function effective(specialists: readonly FiledSpecialist[]): ReadonlyMap<
   return new Map([...specialists].sort((a, b) => rank(a) - rank(b)).map((one) => [one.name, one]));
 }
 
-export interface Choice {
+export interface SpecialistChoice {
   readonly specialist: Specialist;
   /** For the attempt's log: which specialist was chosen, and which of the repository's files were ignored. */
   readonly notes: readonly string[];
@@ -56,10 +56,10 @@ function firstOf(specialties: readonly string[], specialists: readonly FiledSpec
 /** Chooses the specialist for a task, and its model. */
 export async function chooseSpecialist(
   task: Task,
-  catalogue: Catalogue,
+  catalogue: SpecialistCatalogue,
   repository: string,
   setting: ModelSetting = { model: null, hasFailed: false },
-): Promise<Choice> {
+): Promise<SpecialistChoice> {
   const { specialties } = task.body.requires;
   const here = { ...noSpecialists, specialists: [...specialistsOfTask(task), ...catalogue.specialists] };
   const all = joined(here, await repositorySpecialists(repository));

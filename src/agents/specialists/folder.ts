@@ -7,7 +7,7 @@ import { readText, TextError } from '../../base/typed/text-file.ts';
 import { byText } from '../../protocol/values/ids.ts';
 import { ownFile } from '../../sandbox/processes/own-files.ts';
 import { type NoSpecialist, type Parsed, parseSpecialist } from './parse.ts';
-import type { FiledSpecialist, Origin, SpecialistFolder, SpecialistProblem } from './specialist.ts';
+import type { FiledSpecialist, SpecialistFolder, SpecialistOrigin, SpecialistProblem } from './specialist.ts';
 
 /** In bytes. A prompt may become a single command-line argument, which Linux limits to 128 KiB. */
 export const largestFile = 64 * 1024;
@@ -18,7 +18,7 @@ const mostEntries = 10_000;
 /** A folder of specialists, and which files may be read from it. */
 interface SpecialistSource {
   readonly folder: string;
-  readonly origin: Origin;
+  readonly origin: SpecialistOrigin;
   /** Links that lead out of this folder are not followed; null if all links may be followed. */
   readonly root: string | null;
 }
@@ -59,7 +59,10 @@ const tooMany = (place: SpecialistSource, most: number): SpecialistProblem => ({
 });
 
 /** If two files define the same name, the first one is used. */
-function sorted(read: readonly (Filed<Parsed | NoSpecialist> | SpecialistProblem)[], origin: Origin): SpecialistFolder {
+function sorted(
+  read: readonly (Filed<Parsed | NoSpecialist> | SpecialistProblem)[],
+  origin: SpecialistOrigin,
+): SpecialistFolder {
   const specialists = new Map<string, FiledSpecialist>();
   const problems: SpecialistProblem[] = [];
   const skipped: SpecialistProblem[] = [];
@@ -80,7 +83,7 @@ function sorted(read: readonly (Filed<Parsed | NoSpecialist> | SpecialistProblem
   return { specialists: [...specialists.values()], problems, skipped };
 }
 
-const filed = ({ specialist, path, doubts }: Filed<Parsed>, origin: Origin): FiledSpecialist => ({
+const filed = ({ specialist, path, doubts }: Filed<Parsed>, origin: SpecialistOrigin): FiledSpecialist => ({
   ...specialist,
   origin,
   path,

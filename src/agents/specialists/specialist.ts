@@ -21,11 +21,11 @@ export interface Specialist {
 
 /** Where specialists come from. If names clash, the later origin in this list wins. */
 export const Origins = ['built-in', 'home', 'repository'] as const;
-export type Origin = (typeof Origins)[number];
+export type SpecialistOrigin = (typeof Origins)[number];
 
 /** A specialist, and the file that defines it. */
 export interface FiledSpecialist extends Specialist {
-  readonly origin: Origin;
+  readonly origin: SpecialistOrigin;
   /** Relative to the repository for the repository's own specialists, else absolute. */
   readonly path: string;
   /** Likely mistakes in the file, such as an unknown tool or model. The file is used anyway. */

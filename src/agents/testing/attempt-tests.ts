@@ -22,7 +22,7 @@ export interface TestContext extends StepParts, Pick<JobParts, 'setup' | 'verify
 }
 
 /** A commit of the agent, and the tests that it needs. */
-export interface Change {
+export interface ChangeUnderTest {
   readonly commit: CommitId;
   /** Null if tests are switched off. */
   readonly plan: TestPlan | null;
@@ -100,7 +100,7 @@ export class AttemptTests {
   }
 
   /** Call it while the clone has the commit's files. */
-  async changeOf(commit: CommitId, signal: AbortSignal): Promise<Change> {
+  async changeOf(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
     const { workspace } = this.#context;
     const tree = Tree.of(workspace.clone, await filesInTree(commit, { gitDir: workspace.publishDir, signal }));
     const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.baseline(signal)).files));
@@ -109,7 +109,7 @@ export class AttemptTests {
   }
 
   /** If the work seems to need files that are not published, its tests must also pass without them. */
-  async verify(change: Change, deadline: Deadline): Promise<Verdict> {
+  async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
     const { workspace, say } = this.#context;
     const { plan, commit } = change;
     if (plan === null) return { type: 'not-run', reason: 'it is switched off for this repository' };
@@ -128,7 +128,7 @@ export class AttemptTests {
 
   /** How the failed suites end without the change. */
   async #failuresOnBase(
-    { paths }: Change,
+    { paths }: ChangeUnderTest,
     results: readonly SuiteResult[],
     deadline: Deadline,
   ): Promise<Map<string, Failure>> {

@@ -2,7 +2,7 @@
  * Closes what was opened, the latest first, even if closing one of them fails. Node 24 has `AsyncDisposableStack` for this,
  * Node 22 has not.
  */
-export class Opened implements AsyncDisposable {
+export class DisposeStack implements AsyncDisposable {
   readonly #closers: (() => unknown)[] = [];
 
   defer(close: () => unknown): void {

@@ -6,7 +6,7 @@ export interface Form {
   readonly name: string;
 }
 
-export interface Found {
+export interface MatchRange {
   readonly from: number;
   readonly to: number;
   readonly name: string;
@@ -50,7 +50,7 @@ export class Search {
   }
 
   /** The places in order. A part that was cut off counts if it has `leastPart` characters. */
-  *in(text: string, leastPart: number): Iterable<Found> {
+  *in(text: string, leastPart: number): Iterable<MatchRange> {
     let passed = 0;
     for (let gram = step - 1; gram + gramLength <= text.length; gram += step) {
       if (this.#isGram[gramAt(text, gram)] === 0) continue;
@@ -64,8 +64,8 @@ export class Search {
     }
   }
 
-  #at(text: string, at: number, passed: number, leastPart: number): Found | null {
-    let longest: Found | null = null;
+  #at(text: string, at: number, passed: number, leastPart: number): MatchRange | null {
+    let longest: MatchRange | null = null;
     for (const { form, at: edge } of this.#edges.get(text.slice(at, at + edgeLength)) ?? []) {
       const found = edge === 0 ? beginningAt(text, at, form) : endAt(text, at, passed, form);
       const length = found.to - found.from;
@@ -77,13 +77,13 @@ export class Search {
   }
 }
 
-function beginningAt(text: string, from: number, { text: form, name }: Form): Found {
+function beginningAt(text: string, from: number, { text: form, name }: Form): MatchRange {
   let length = edgeLength;
   while (length < form.length && text[from + length] === form[length]) length += 1;
   return { from, to: from + length, name };
 }
 
-function endAt(text: string, at: number, passed: number, { text: form, name }: Form): Found {
+function endAt(text: string, at: number, passed: number, { text: form, name }: Form): MatchRange {
   let length = edgeLength;
   const to = at + edgeLength;
   while (length < form.length && to - length > passed && text[to - length - 1] === form[form.length - length - 1])
@@ -92,7 +92,7 @@ function endAt(text: string, at: number, passed: number, { text: form, name }: F
 }
 
 /** Whether the text ends, or was shortened, on that side of the part. A part that is a word says nothing. */
-function isCut(text: string, { from, to }: Found, isBeginning: boolean): boolean {
+function isCut(text: string, { from, to }: MatchRange, isBeginning: boolean): boolean {
   const isAtCut = isBeginning
     ? /^(?:$|[\r\n…\\]|\.\.\.)/.test(text.slice(to, to + 3))
     : /(?:^|[\r\n…]|\\n|\.\.\.)$/.test(text.slice(Math.max(0, from - 3), from));

@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
 import { choice } from '../values.ts';
-import { installCommands, type Shell, Shells, scripts } from './scripts.ts';
+import { installCommands, type ShellName, Shells, scripts } from './scripts.ts';
 
 export function addCompletion(program: Command, context: Context): void {
   program
@@ -16,7 +16,9 @@ Examples:
   peer completion                      # says what to add to your shell
   peer completion zsh                  # prints the script`,
     )
-    .action((shell: Shell | undefined) => context.out(shell === undefined ? instructions(context) : scripts[shell]));
+    .action((shell: ShellName | undefined) =>
+      context.out(shell === undefined ? instructions(context) : scripts[shell]),
+    );
 }
 
 function instructions({ env }: Context): string {

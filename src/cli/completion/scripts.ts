@@ -1,8 +1,8 @@
 export const Shells = ['bash', 'zsh', 'fish'] as const;
-export type Shell = (typeof Shells)[number];
+export type ShellName = (typeof Shells)[number];
 
 /** Each script asks the installed `peer` whenever Tab is pressed, so it never needs an update. */
-export const scripts: Readonly<Record<Shell, string>> = {
+export const scripts: Readonly<Record<ShellName, string>> = {
   // bash 3.2, the version of macOS, has no `compopt`. There it offers files if there are no candidates.
   bash: `_peer() {
   local paths value about
@@ -55,7 +55,7 @@ complete -c peer -f -k -a '(__peer_complete)'`,
 };
 
 /** Commands that make a shell load its script at every start. */
-export const installCommands: Readonly<Record<Shell, string>> = {
+export const installCommands: Readonly<Record<ShellName, string>> = {
   bash: `echo 'eval "$(peer completion bash)"' >> ~/.bashrc`,
   zsh: `echo 'eval "$(peer completion zsh)"' >> ~/.zshrc`,
   fish: 'peer completion fish > ~/.config/fish/completions/peer.fish',

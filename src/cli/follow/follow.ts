@@ -13,7 +13,7 @@ const patienceMs = 12_000;
 const retryMs = 200;
 
 /** Throws if there is no point in waiting for the task any longer. */
-export type Check = (task: TaskJson) => Promise<void>;
+export type AbortCheck = (task: TaskJson) => Promise<void>;
 
 /** Prints a task's events until it ends, and sets the exit code. For a duplicate, continues with the original. */
 export async function follow(
@@ -21,7 +21,7 @@ export async function follow(
   client: ControlClient,
   id: string,
   json: boolean,
-  check: Check = async () => {},
+  check: AbortCheck = async () => {},
 ): Promise<void> {
   const print = json ? jsonPrinter(context) : textPrinter(context);
   let followed = id;
@@ -35,7 +35,7 @@ export async function follow(
   context.exit(exitCodeOf(task));
 }
 
-async function untilEnded(client: ControlClient, id: string, print: Printer, check: Check): Promise<TaskJson> {
+async function untilEnded(client: ControlClient, id: string, print: Printer, check: AbortCheck): Promise<TaskJson> {
   let lostAt: number | null = null;
   let isAlone = false;
   for (;;) {

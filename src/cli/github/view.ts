@@ -37,7 +37,7 @@ const rightSchema = z.object({ what: z.string(), permission: z.string() });
 /** Null if the peer has no login. */
 export const rightsSchema = z.object({ missing: z.array(rightSchema), unknown: z.array(rightSchema) }).nullable();
 /** The GitHub login of the peer. */
-export type Login = z.infer<typeof loginSchema>;
+export type GitHubLoginView = z.infer<typeof loginSchema>;
 
 /** Asks the running peer. It answers about GitHub with its own login; if that fails, the login of this shell is used. */
 export function sourcesOf(client: ControlClient, env: Environment): Sources {
@@ -86,7 +86,7 @@ const hasLoginHere = async (env: Environment): Promise<boolean> =>
   (await import('../../github/api/access.ts')).hasLogin(env);
 
 /** The login of the running peer; null if it does not answer. */
-export async function loginOfPeer(client: ControlClient): Promise<Login | null> {
+export async function loginOfPeer(client: ControlClient): Promise<GitHubLoginView | null> {
   try {
     return await client.ask(paths.login, loginSchema);
   } catch (error) {

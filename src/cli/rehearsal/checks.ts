@@ -1,6 +1,6 @@
 import { bad, type Check, good, warning } from '../../daemon/checks/finding.ts';
 import { settingAgainst, testProblemText } from '../../facts/test-problem-text.ts';
-import type { Command } from '../../project/ecosystems/ecosystem.ts';
+import type { ProjectCommand } from '../../project/ecosystems/ecosystem.ts';
 import type { Rehearsal } from '../../project/rehearsal.ts';
 import type { Failure } from '../../project/shell/shell.ts';
 import { notFound } from '../../project/testing/judge.ts';
@@ -47,4 +47,5 @@ const obstacleOf = ({ obstacle, code, command }: Failure): Obstacle | null =>
 
 const causeText = (obstacle: Obstacle): string => testProblemText(obstacle, 'this PC');
 
-const lacksText = ({ name, program }: Command): string => `\`${name}\` needs \`${program}\`, which is not on this PC`;
+const lacksText = ({ name, program }: ProjectCommand): string =>
+  `\`${name}\` needs \`${program}\`, which is not on this PC`;

@@ -2,17 +2,17 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { exitOf } from '../errors.ts';
 import type { Diff } from '../work/diff.ts';
-import type { Input } from './model.ts';
+import type { ScreenInput } from './model.ts';
 
 const maxLines = 5_000;
 
 /** Loads the diff of the task that the screen shows, and again after each of its checkpoints. */
 export class DiffFeed {
   readonly #load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>;
-  readonly #tell: (input: Input) => void;
+  readonly #tell: (input: ScreenInput) => void;
   #wanted: string | null = null;
 
-  constructor(load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>, tell: (input: Input) => void) {
+  constructor(load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>, tell: (input: ScreenInput) => void) {
     this.#load = load;
     this.#tell = tell;
   }

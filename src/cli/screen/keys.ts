@@ -6,13 +6,13 @@ import { taskRows } from './rows.ts';
 import { logEnd, type Pane, type State, selectedTask, shownLog, type View } from './state.ts';
 
 /** What a key asks of the world outside of the screen. */
-export type Effect =
+export type KeyEffect =
   | { readonly type: 'quit' }
   | { readonly type: 'suspend' }
   | { readonly type: 'redraw' }
   | { readonly type: 'open'; readonly url: string };
 
-export function effectOf(state: State, key: string): Effect | null {
+export function effectOf(state: State, key: string): KeyEffect | null {
   if (key === 'ctrl-c') return { type: 'quit' };
   if (key === 'ctrl-z') return { type: 'suspend' };
   if (key === 'ctrl-l') return { type: 'redraw' };

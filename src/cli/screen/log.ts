@@ -3,7 +3,7 @@ const maxLines = 5_000;
 const maxLineLength = 10_000;
 
 /** The log of one attempt, as far as it is kept here. */
-export interface Log {
+export interface LogBuffer {
   readonly task: string;
   readonly attempt: number;
   /** The number of the first line that is kept. */
@@ -14,9 +14,15 @@ export interface Log {
   readonly note: string | null;
 }
 
-export const emptyLog = (task: string, attempt: number): Log => ({ task, attempt, first: 0, lines: [''], note: null });
+export const emptyLog = (task: string, attempt: number): LogBuffer => ({
+  task,
+  attempt,
+  first: 0,
+  lines: [''],
+  note: null,
+});
 
-export function appended(log: Log, text: string): Log {
+export function appended(log: LogBuffer, text: string): LogBuffer {
   const [head = '', ...rest] = text.split(/\r?\n/);
   const last = (log.lines.at(-1) ?? '') + head;
   const lines = [...log.lines.slice(0, -1), last, ...rest].map((line) => line.slice(0, maxLineLength));
@@ -25,4 +31,4 @@ export function appended(log: Log, text: string): Log {
 }
 
 /** The lines that say anything: what ends with a line end has no last line. */
-export const endOf = ({ first, lines }: Log): number => first + lines.length - (lines.at(-1) === '' ? 1 : 0);
+export const endOf = ({ first, lines }: LogBuffer): number => first + lines.length - (lines.at(-1) === '' ? 1 : 0);

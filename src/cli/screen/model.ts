@@ -5,11 +5,11 @@ import type { PeersJson, StatusJson } from '../../peer/control/shapes.ts';
 import { onKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { atStart, settled } from './list.ts';
-import { appended, emptyLog, type Log } from './log.ts';
+import { appended, emptyLog, type LogBuffer } from './log.ts';
 import { followed, matching, peerRows, taskRows } from './rows.ts';
 import type { State } from './state.ts';
 
-export type Input =
+export type ScreenInput =
   | { readonly type: 'status'; readonly status: StatusJson }
   | { readonly type: 'peers'; readonly peers: PeersJson }
   | { readonly type: 'tasks'; readonly tasks: readonly TaskJson[] }
@@ -71,12 +71,12 @@ const awayMs = 5 * 60_000;
 const byId = (tasks: readonly TaskJson[]): State['tasks'] => new Map(tasks.map((task) => [task.id, task]));
 
 /** What the screen shows after this. */
-export function step(state: State, input: Input): State {
+export function step(state: State, input: ScreenInput): State {
   const next = changed(state, input);
   return next === state ? state : inSight(withRows(next, state));
 }
 
-function changed(state: State, input: Input): State {
+function changed(state: State, input: ScreenInput): State {
   switch (input.type) {
     case 'status': {
       const tasks = byId(input.status.tasks);
@@ -121,7 +121,7 @@ function withTasks(before: State['tasks'], changes: readonly TaskJson[]): State[
   return tasks;
 }
 
-const logFor = ({ log }: State, { task, attempt }: { task: string; attempt: number }): Log =>
+const logFor = ({ log }: State, { task, attempt }: { task: string; attempt: number }): LogBuffer =>
   log?.task === task && log.attempt === attempt ? log : emptyLog(task, attempt);
 
 const hourOf = ({ nowMs }: State): number => Math.floor(nowMs / 3_600_000);

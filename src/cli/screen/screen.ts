@@ -4,8 +4,8 @@ import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { DiffFeed } from './diff-feed.ts';
-import { type Effect, effectOf } from './keys.ts';
-import { type Input, initialState, step } from './model.ts';
+import { effectOf, type KeyEffect } from './keys.ts';
+import { initialState, type ScreenInput, step } from './model.ts';
 import { Reach } from './reach.ts';
 import { wantedDiff, wantedLog } from './state.ts';
 import { StatusFeed } from './status-feed.ts';
@@ -46,7 +46,7 @@ async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, c
     frame = undefined;
     terminal.paint(screenLines(state));
   };
-  const update = (input: Input): void => {
+  const update = (input: ScreenInput): void => {
     state = step(state, input);
     feed.want(wantedLog(state));
     diffs.want(wantedDiff(state));
@@ -67,7 +67,7 @@ async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, c
     resize();
   };
   const quit = Promise.withResolvers<void>();
-  const perform: Readonly<Record<Exclude<Effect['type'], 'open'>, () => void>> = {
+  const perform: Readonly<Record<Exclude<KeyEffect['type'], 'open'>, () => void>> = {
     quit: () => quit.resolve(),
     redraw: () => terminal.clear(),
     /** As the terminal does it by itself for Ctrl-Z: to all processes of the command. SIGCONT wakes them. */

@@ -4,7 +4,7 @@ import { isEnded, type Names } from '../../facts/task-text.ts';
 import type { Titles } from '../../facts/titles.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
 import type { Cursor } from './list.ts';
-import { endOf, type Log } from './log.ts';
+import { endOf, type LogBuffer } from './log.ts';
 import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';
@@ -22,7 +22,7 @@ export interface State {
 
   readonly mesh: PeersJson;
   readonly tasks: ReadonlyMap<string, TaskJson>;
-  readonly log: Log | null;
+  readonly log: LogBuffer | null;
   /** What the agent of a task has changed, after a first line that says how old that is. */
   readonly diff: { readonly task: string; readonly lines: readonly string[] } | null;
 
@@ -67,7 +67,7 @@ export function wantedLog(state: State): { readonly task: string; readonly attem
 export const wantedDiff = (state: State): TaskJson | null => (state.view === 'diff' ? selectedTask(state) : null);
 
 /** The wanted log as far as it is here. */
-export function shownLog(state: State): Log | null {
+export function shownLog(state: State): LogBuffer | null {
   const wanted = wantedLog(state);
   const { log } = state;
   return wanted !== null && log?.task === wanted.task && log.attempt === wanted.attempt ? log : null;

@@ -3,7 +3,7 @@ import { spawn } from '../../base/supervisor.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { type ControlClient, ControlError, type ControlEvent } from '../../peer/control/client.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
-import type { Input } from './model.ts';
+import type { ScreenInput } from './model.ts';
 
 const retryMs = 500;
 /** Changes are told together at most this often. */
@@ -39,7 +39,7 @@ type Source = Pick<ControlClient, 'events' | 'status' | 'peers' | 'log'>;
 /** Tells what happens at the peer of this PC, across its restarts. Runs as long as the process. */
 export class StatusFeed {
   #client: Source;
-  readonly #tell: (input: Input) => void;
+  readonly #tell: (input: ScreenInput) => void;
   readonly #changed = new Map<string, TaskJson>();
   #batch: NodeJS.Timeout | null = null;
   #isConnected = false;
@@ -53,7 +53,7 @@ export class StatusFeed {
   #peersSoonestMs = 0;
   #log: WantedLog | null = null;
 
-  constructor(client: Source, tell: (input: Input) => void) {
+  constructor(client: Source, tell: (input: ScreenInput) => void) {
     [this.#client, this.#tell] = [client, tell];
   }
 

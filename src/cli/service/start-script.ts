@@ -3,7 +3,7 @@ import { quoted } from '../../base/console-text.ts';
 /** Names of files in the service's folder of the state folder. */
 export const ServiceFiles = { script: 'start.sh', environment: 'environment', path: 'path' } as const;
 
-export interface Start {
+export interface ServiceLaunch {
   /** The state folder. */
   readonly peerHome: string;
   /** The person's login shell. */
@@ -21,7 +21,7 @@ export interface Start {
  * The shell script that a service manager runs. It gives the peer the PATH and the keys, as a terminal would. After an
  * update, Node and the agent may be in other folders, so it asks the login shell for the PATH at each start.
  */
-export function startScript({ peerHome, shell, node, cli, isOnPath, options }: Start): string {
+export function startScript({ peerHome, shell, node, cli, isOnPath, options }: ServiceLaunch): string {
   const byName = 'command -v peer >/dev/null && exec peer "$@"';
   const byPath = `[ -f ${quoted(cli)} ] && exec "$node" ${quoted(cli)} "$@"`;
   return `#!/bin/sh

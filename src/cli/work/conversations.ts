@@ -49,7 +49,7 @@ const agents: Readonly<Record<string, Agent>> = {
   },
 };
 
-export interface Conversation {
+export interface LocalConversation {
   readonly executor: string;
   readonly title: string;
   readonly id: string;
@@ -59,8 +59,8 @@ export interface Conversation {
 }
 
 /** The newest first. */
-async function conversationsOf(place: Place): Promise<readonly Conversation[]> {
-  const all: Conversation[] = [];
+async function conversationsOf(place: Place): Promise<readonly LocalConversation[]> {
+  const all: LocalConversation[] = [];
   for (const [executor, { title, folder: folderOf, pattern }] of Object.entries(agents)) {
     const folder = folderOf(place);
     for (const path of await readdir(folder, { recursive: true }).catch(() => [])) {
@@ -73,7 +73,7 @@ async function conversationsOf(place: Place): Promise<readonly Conversation[]> {
 }
 
 /** Without an id: the conversation that runs this command, or else the last one in this clone. @throws CliError */
-export async function findConversation(place: Place, root: string, given: string | null): Promise<Conversation> {
+export async function findConversation(place: Place, root: string, given: string | null): Promise<LocalConversation> {
   const all = await conversationsOf(place);
   const id =
     given ??
@@ -90,7 +90,7 @@ export async function findConversation(place: Place, root: string, given: string
 }
 
 /** Both agents name the working folder near the beginning of the file. */
-async function isHeldIn({ executor, folder, path }: Conversation, folders: readonly string[]): Promise<boolean> {
+async function isHeldIn({ executor, folder, path }: LocalConversation, folders: readonly string[]): Promise<boolean> {
   if (executor === 'claude-code') return folders.some((cwd) => agents[executor]?.pathFor(path, cwd) === path);
   const file = await open(join(folder, path));
   const { buffer } = await file.read({ buffer: Buffer.alloc(4_096) }).finally(() => file.close());
@@ -102,7 +102,7 @@ const hide = (_: string, value: unknown): unknown => (typeof value === 'string' 
 
 /** Writes the conversation as its executor keeps it in `sessionDir`, with all secrets masked. */
 export async function exportConversation(
-  { executor, id, folder, path }: Conversation,
+  { executor, id, folder, path }: LocalConversation,
   sessionDir: string,
 ): Promise<void> {
   const lines = (await readFile(join(folder, path), 'utf8')).split('\n').flatMap((line) => {

@@ -6,7 +6,13 @@ import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { readPlainFile } from '../../base/files/plain-file.ts';
 import { listed } from '../../facts/cause-text.ts';
 import { found, line } from '../../git/git-answers.ts';
-import { type Changes, changedCount, changesIn, secretFilesIn, unpushedCount } from '../../git/local/changes.ts';
+import {
+  changedCount,
+  changesIn,
+  secretFilesIn,
+  type UncommittedChanges,
+  unpushedCount,
+} from '../../git/local/changes.ts';
 import { commitOf, type LocalClone, localClone } from '../../git/local/clone.ts';
 import { packHandover } from '../../git/local/handover.ts';
 import { defaultBase } from '../../git/mirror.ts';
@@ -19,8 +25,8 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 import type { SubmitFlags } from '../wanted.ts';
-import { type Conversation, exportConversation, findConversation } from './conversations.ts';
-import { askRemote, type Link, linkTo } from './repository.ts';
+import { exportConversation, findConversation, type LocalConversation } from './conversations.ts';
+import { askRemote, linkTo, type RepositoryRemote } from './repository.ts';
 import { explainOlderPeer, scratchFolder, transferMs } from './saved-work.ts';
 
 /** `peer submit --here`: submits the task together with the work in the person's clone. */
@@ -94,7 +100,7 @@ function reportHolders(context: Context, holders: readonly string[], { type }: R
 async function startOf(
   context: Context,
   { options }: LocalClone,
-  link: Link,
+  link: RepositoryRemote,
   { repository, base: named }: Draft,
 ): Promise<{ readonly head: CommitId; readonly base: CommitId; readonly branch: string }> {
   const head = await commitOf('HEAD', options);
@@ -151,7 +157,12 @@ function withHandover({ source, ...draft }: Draft, handover: Checkpoint): Draft 
   return { ...draft, source: { ...source, ...labels, handover } };
 }
 
-function sendingText(commits: number, changes: Changes, conversation: Conversation | null, branch: string): string {
+function sendingText(
+  commits: number,
+  changes: UncommittedChanges,
+  conversation: LocalConversation | null,
+  branch: string,
+): string {
   const files = [...new Set([...changes.written.keys(), ...changes.deleted])];
   const parts = [
     ...(commits === 0 ? [] : [`  ${counted(commits, 'commit')} that ${printable(branch)} does not have`]),

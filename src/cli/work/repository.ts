@@ -9,7 +9,7 @@ import type { HostId } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
 
 /** How a clone knows a repository. `remote` is null if the clone is that repository itself. */
-export interface Link {
+export interface RepositoryRemote {
   readonly remote: string | null;
   readonly url: string;
 }
@@ -19,7 +19,7 @@ export async function linkTo(
   repository: Repository,
   clone: LocalClone,
   { env }: Pick<Context, 'env'>,
-): Promise<Link | null> {
+): Promise<RepositoryRemote | null> {
   if (
     repository.type === 'path' &&
     (await localClone(await realpath(repository.path).catch(() => '/')))?.commonDir === clone.commonDir
@@ -47,7 +47,7 @@ const identityOf = (repository: Repository): string =>
 export async function askRemote<T>(
   { env }: Pick<Context, 'env'>,
   repository: Repository,
-  link: Link | null,
+  link: RepositoryRemote | null,
   ask: (remote: GitRemote) => Promise<T>,
 ): Promise<T> {
   const url =

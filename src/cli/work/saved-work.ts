@@ -14,7 +14,7 @@ import { repositoryText } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
 import { taskName } from '../output/task-name.ts';
-import { askRemote, isRemoteError, type Link } from './repository.ts';
+import { askRemote, isRemoteError, type RepositoryRemote } from './repository.ts';
 
 /** Long enough to copy the largest checkpoint over a slow network. */
 export const transferMs = 11 * 60_000;
@@ -57,7 +57,7 @@ export const ageText = ({ branch, at }: NonNullable<WorkJson['work']>): string =
 export interface Fetching {
   readonly context: Pick<Context, 'env'>;
   readonly repository: WorkJson['repository'];
-  readonly link: Link | null;
+  readonly link: RepositoryRemote | null;
   readonly options: GitOptions;
   readonly flags?: readonly string[];
 }

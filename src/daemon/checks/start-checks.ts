@@ -8,7 +8,7 @@ import {
   type Reviewer,
 } from '../../agents/executors/choose.ts';
 import { PriceList } from '../../agents/executors/gate/prices.ts';
-import { type Catalogue, doubtsIn, readCatalogue } from '../../agents/specialists/catalogue.ts';
+import { doubtsIn, readCatalogue, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import { readPersonal } from '../../agents/specialists/personal.ts';
 import { problemText } from '../../agents/specialists/specialist.ts';
 import { clipped, nameText, printable } from '../../base/console-text.ts';
@@ -225,7 +225,7 @@ async function sandbox(plan: Planned): Promise<Found<Pick<Offer, 'sandboxes' | '
 }
 
 /** Without an error for a malformed file, agents would work with another prompt or more tools. */
-async function specialists({ home }: Start, specialties: readonly string[]): Promise<Found<Catalogue>> {
+async function specialists({ home }: Start, specialties: readonly string[]): Promise<Found<SpecialistCatalogue>> {
   const catalogue = await readCatalogue(home.folder);
   const own = catalogue.specialists.filter(({ origin }) => origin === 'home').length;
   const missing = missingSpecialistNote(specialties, catalogue);

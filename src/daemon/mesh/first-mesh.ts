@@ -2,7 +2,7 @@ import { nameText } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import type { Home } from '../../peer/home/home.ts';
-import type { Mesh } from '../../peer/home/join-code.ts';
+import type { MeshCredentials } from '../../peer/home/join-code.ts';
 import { initMesh } from '../../peer/home/mesh.ts';
 import { listenForMeshes } from '../../peer/network/discovery/beacon.ts';
 
@@ -18,7 +18,7 @@ export async function firstMesh(
   home: Home,
   mdns: boolean,
   keepOptions: () => Promise<void>,
-): Promise<Mesh> {
+): Promise<MeshCredentials> {
   if (mdns) {
     context.err('this PC is not in a mesh yet; looking for one nearby …');
     const heard = await listenForMeshes(listenForMeshesMs);

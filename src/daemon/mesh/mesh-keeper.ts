@@ -4,25 +4,25 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { MeshState } from '../../peer/core/step/io.ts';
 import type { Home } from '../../peer/home/home.ts';
-import type { Mesh } from '../../peer/home/join-code.ts';
+import type { MeshCredentials } from '../../peer/home/join-code.ts';
 import { keepMesh, keysOf, withMembers } from '../../peer/home/mesh.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 /** Keeps mesh.json up to date while the peer runs. */
 export class MeshKeeper {
   readonly #home: Home;
-  #mesh: Mesh;
+  #mesh: MeshCredentials;
   #writing: Promise<void> = Promise.resolve();
   #retries = new AbortController();
   #removedBy: string | undefined;
 
-  constructor(home: Home, mesh: Mesh) {
+  constructor(home: Home, mesh: MeshCredentials) {
     this.#home = home;
     this.#mesh = mesh;
     this.#learn(mesh);
   }
 
-  get mesh(): Mesh {
+  get mesh(): MeshCredentials {
     return this.#mesh;
   }
 
@@ -72,7 +72,7 @@ export class MeshKeeper {
     return this.#writing;
   }
 
-  #learn(mesh: Mesh): void {
+  #learn(mesh: MeshCredentials): void {
     for (const one of keysOf(mesh)) secrets.learn('the key of the mesh', one);
   }
 }

@@ -16,7 +16,7 @@ import type { Home } from '../../peer/home/home.ts';
  * Which program `peer` runs with this state folder. Programs are named by the hash of their package. The installed
  * program reads this file, however old it is: fields may be added but never changed.
  */
-export interface Choice {
+export interface ProgramChoice {
   /** The installed program that made this choice. Any other was installed later, so it is what the person wants. */
   readonly installed: string;
   /** Null: the installed program. */
@@ -51,29 +51,33 @@ export const idOf = (cli: string): string =>
     .digest('hex');
 
 /** The choice that applies to this installed program. */
-export function readChoice(home: Programs, installed: string): Choice {
+export function readChoice(home: Programs, installed: string): ProgramChoice {
   const none = { installed, current: null, trial: null, failed: null };
   const known = { ...none, ...Object(readJson(fileOf(home))) };
   return known.installed === installed ? known : none;
 }
 
-export const writeChoice = (home: Programs, choice: Choice): void => writeJson(fileOf(home), choice);
+export const writeChoice = (home: Programs, choice: ProgramChoice): void => writeJson(fileOf(home), choice);
 
 export const ifUnpacked = (home: Programs, program: string | null): string | null =>
   typeof program === 'string' && existsSync(cliOf(home, program)) ? program : null;
 
-export const programToStart = (home: Programs, { trial, current }: Choice): string | null =>
+export const programToStart = (home: Programs, { trial, current }: ProgramChoice): string | null =>
   ifUnpacked(home, trial?.program ?? null) ?? ifUnpacked(home, current);
 
 /** A program is on trial until it is ready for the first time, and then on probation for a day. */
-export function stageOf(choice: Choice, program: string | null, nowMs: number): 'trial' | 'probation' | 'proven' {
+export function stageOf(
+  choice: ProgramChoice,
+  program: string | null,
+  nowMs: number,
+): 'trial' | 'probation' | 'proven' {
   if (program === null) return 'proven';
   if (program === choice.trial?.program) return 'trial';
   return program === choice.current && nowMs < (choice.probation?.until ?? 0) ? 'probation' : 'proven';
 }
 
 /** The program on trial is ready. */
-export const promoted = (choice: Choice, nowMs: number): Choice => ({
+export const promoted = (choice: ProgramChoice, nowMs: number): ProgramChoice => ({
   ...choice,
   current: choice.trial?.program ?? null,
   trial: null,
@@ -82,7 +86,7 @@ export const promoted = (choice: Choice, nowMs: number): Choice => ({
 });
 
 /** The program on trial or on probation has failed. */
-export const rolledBack = (choice: Choice, failed: string | null): Choice =>
+export const rolledBack = (choice: ProgramChoice, failed: string | null): ProgramChoice =>
   failed === choice.trial?.program
     ? { ...choice, trial: null, failed }
     : { ...choice, current: choice.probation?.previous ?? null, probation: null, failed };

@@ -21,18 +21,18 @@ export const orderSchema = z.object({
   /** In base64, by the peer of that PC. */
   signature: z.string().max(100),
 });
-export type Order = z.infer<typeof orderSchema>;
-type Unsigned = Omit<Order, 'signature'>;
+export type UpdateOrder = z.infer<typeof orderSchema>;
+type Unsigned = Omit<UpdateOrder, 'signature'>;
 
 /** The first word keeps this apart from everything else that peers sign. */
 const signedPart = ({ hash, version, at, by }: Unsigned): Uint8Array => toBytes(['update', hash, version, at, by]);
 
-export const signOrder = (order: Unsigned, sign: Sign): Order => ({
+export const signOrder = (order: Unsigned, sign: Sign): UpdateOrder => ({
   ...order,
   signature: Buffer.from(sign(signedPart(order))).toString('base64'),
 });
 
-export const isSigned = (order: Order, verify: Verify): boolean =>
+export const isSigned = (order: UpdateOrder, verify: Verify): boolean =>
   verify(order.by, signedPart(order), Buffer.from(order.signature, 'base64'));
 
 const keptSchema = orderSchema.extend({
@@ -57,7 +57,7 @@ export const keepOrder = (home: Home, order: KeptOrder): void => writeJson(fileO
  * Whether the order would downgrade this PC: its version is not higher, and the PC has joined the mesh or has got its
  * program after the order. npm gives all files one modification time, so `ctime` shows when it installed them.
  */
-export function isOutdated({ at, version }: Order, home: Home, current: string | null): boolean {
+export function isOutdated({ at, version }: UpdateOrder, home: Home, current: string | null): boolean {
   const program = ifUnpacked(home, current);
   const manifest = findPackageJSON(pathToFileURL(program === null ? cliPath : cliOf(home, program))) ?? '';
   const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;

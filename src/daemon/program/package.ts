@@ -9,7 +9,7 @@ import { parseJson } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
 import { syncFolder } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { type Choice, cliOf } from './choice.ts';
+import { cliOf, type ProgramChoice } from './choice.ts';
 
 /** Of the packed file. The package has 4 MB. */
 export const mostPackageBytes = 64 * 1024 ** 2;
@@ -54,7 +54,11 @@ export async function inspect(tarball: string): Promise<Program> {
  * choice does not name.
  * @throws CliError
  */
-export async function addProgram(home: Home, tarball: string, { current, trial, probation }: Choice): Promise<Program> {
+export async function addProgram(
+  home: Home,
+  tarball: string,
+  { current, trial, probation }: ProgramChoice,
+): Promise<Program> {
   const program = await inspect(tarball);
   const kept = [program.hash, current, trial?.program, probation?.previous];
   await mkdir(home.programs, { recursive: true, mode: 0o700 });

@@ -15,16 +15,16 @@ import { type Files, type Network, RefusedError } from '../../peer/network/netwo
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { type Choice, cliOf, idOf, readChoice, writeChoice } from './choice.ts';
+import { cliOf, idOf, type ProgramChoice, readChoice, writeChoice } from './choice.ts';
 import {
   isOutdated,
   isSigned,
   type KeptOrder,
   keepOrder,
-  type Order,
   orderSchema,
   readOrder,
   signOrder,
+  type UpdateOrder,
 } from './order.ts';
 import { cliPath } from './own-program.ts';
 import { addProgram, hashOf, mostPackageBytes, packageOf } from './package.ts';
@@ -141,7 +141,7 @@ export class Rollout implements Files {
   }
 
   /** The newest order applies. One from the future would win for ever. Returns whether this one is new here. */
-  #accept(order: Order): boolean {
+  #accept(order: UpdateOrder): boolean {
     const { home, identity, log } = this.#parts;
     if (this.#order !== null && this.#order.at >= order.at) return false;
     if (!this.#isMember(order.by) || !isSigned(order, identity.verify)) throw new Error('no member has signed this');
@@ -209,7 +209,7 @@ export class Rollout implements Files {
   }
 
   /** Gets the package from the first neighbour that has it. If it does not run here, the change has failed. */
-  async #fetch({ hash, version }: Order): Promise<void> {
+  async #fetch({ hash, version }: UpdateOrder): Promise<void> {
     const { home, network, log } = this.#parts;
     const file = join(home.programs, 'incoming.tgz');
     const isFetched = async (peer: PeerId): Promise<boolean> => {
@@ -280,7 +280,7 @@ export class Rollout implements Files {
     return this.#order?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
   }
 
-  #choice(): Choice {
+  #choice(): ProgramChoice {
     return readChoice(this.#parts.home, idOf(cliPath));
   }
 

@@ -11,7 +11,16 @@ import { ExitCodes } from '../../base/exit.ts';
 import { nodeProgram } from '../../base/node-program.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { socketPath } from '../../peer/home/socket.ts';
-import { type Choice, idOf, programToStart, promoted, readChoice, rolledBack, stageOf, writeChoice } from './choice.ts';
+import {
+  idOf,
+  type ProgramChoice,
+  programToStart,
+  promoted,
+  readChoice,
+  rolledBack,
+  stageOf,
+  writeChoice,
+} from './choice.ts';
 import { ChildExits } from './start-again.ts';
 
 /** A peer that does not answer for this long hangs. */
@@ -41,10 +50,10 @@ export async function watchPeer(home: Home, cli: string, args: readonly string[]
   // Without a terminal, SIGHUP is ignored, as after `nohup`.
   process.on('SIGHUP', () => {});
   for (const signal of signals) process.on(signal, () => stop.abort());
-  const read = (): Choice => readChoice(home, idOf(cli));
-  const write = (choice: Choice): void => writeChoice(home, choice);
+  const read = (): ProgramChoice => readChoice(home, idOf(cli));
+  const write = (choice: ProgramChoice): void => writeChoice(home, choice);
   /** The choice before the last rollback, until the older version has shown that it still starts. */
-  let undo: Choice | null = null;
+  let undo: ProgramChoice | null = null;
   if (failures > 0) await pause(socket, failures, stop);
   while (!stop.signal.aborted) {
     const [program, startedAt] = [programToStart(home, read()), performance.now()];

@@ -48,7 +48,7 @@ export interface TaskOptions {
 type Surroundings = Pick<ProcessContext, 'env' | 'cwd'>;
 
 /** Where the request comes from. */
-export interface Origin extends Surroundings {
+export interface RequestOrigin extends Surroundings {
   /** Tells the person something that does not prevent the submission. */
   readonly note: (text: OptionText) => void;
 }
@@ -129,7 +129,7 @@ export interface Sources {
  * @throws CliError, RepositoryError, ForgeError
  */
 export async function checkedDraft(
-  context: Origin,
+  context: RequestOrigin,
   flags: TaskOptions,
   wanted: Wanted,
   sources: Sources,
@@ -147,7 +147,12 @@ const isMissing = (error: unknown): boolean =>
   (error instanceof ControlError && error.code === 'forge');
 
 /** The first draft whose branch and folder exist. @throws RepositoryError about the first one if there is none. */
-async function firstThere(context: Origin, draft: Draft, others: readonly Draft[], sources: Sources): Promise<Draft> {
+async function firstThere(
+  context: RequestOrigin,
+  draft: Draft,
+  others: readonly Draft[],
+  sources: Sources,
+): Promise<Draft> {
   try {
     await checkRepository(context, draft, sources);
     return draft;
@@ -163,7 +168,7 @@ async function firstThere(context: Origin, draft: Draft, others: readonly Draft[
  * task ended.
  */
 async function foundIssue(
-  { note }: Origin,
+  { note }: RequestOrigin,
   { again, allComments }: TaskOptions,
   { repository, number }: Extract<Wanted, { type: 'issue' }>,
   sources: Sources,
@@ -189,7 +194,7 @@ async function foundIssue(
  * A missing repository, branch or folder would make every attempt fail. If this cannot be checked now, prints a note
  * and leaves it to the attempts.
  */
-async function checkRepository({ note }: Origin, draft: Draft, sources: Sources): Promise<void> {
+async function checkRepository({ note }: RequestOrigin, draft: Draft, sources: Sources): Promise<void> {
   // The issue was just fetched, so its repository exists.
   if (draft.source.type === 'issue' && draft.base === null && draft.path === null) return;
   const sight = await sources.place(draft);
@@ -201,7 +206,11 @@ async function checkRepository({ note }: Origin, draft: Draft, sources: Sources)
 }
 
 /** Makes the task to submit. */
-export async function draftOf({ env, note }: Origin, flags: TaskOptions, { labels, ...what }: What): Promise<Draft> {
+export async function draftOf(
+  { env, note }: RequestOrigin,
+  flags: TaskOptions,
+  { labels, ...what }: What,
+): Promise<Draft> {
   const config = await configFor(env, locateHome(env));
   const requires =
     flags.requires === undefined
@@ -227,7 +236,7 @@ type What = Pick<Draft, 'key' | 'title' | 'prompt' | 'source' | 'repository' | '
 };
 
 /** It contains the issue's text, so all workers see the same text. */
-export function ofIssue({ note }: Origin, issue: IssueSnapshot): What {
+export function ofIssue({ note }: RequestOrigin, issue: IssueSnapshot): What {
   if (issue.truncated) note(() => `issue #${issue.number} is too long, so a part of it is omitted`);
   if (issue.strangers > 0) note(strangersNote(issue));
   const { key, title, number, url, author, labels, branch } = issue;

@@ -15,7 +15,7 @@ import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import {
   checkedDraft,
-  type Origin,
+  type RequestOrigin,
   type Sources,
   type TaskOptions,
   type Wanted,
@@ -29,7 +29,7 @@ export function draftRequests(context: ProcessContext, service: PeerService): Ex
   return async (request) => {
     const notes: string[] = [];
     // The caller does not know the folder in which this peer was started, so relative paths must not depend on it.
-    const there: Origin = { env: context.env, cwd: '/', note: (text) => void notes.push(text(asField)) };
+    const there: RequestOrigin = { env: context.env, cwd: '/', note: (text) => void notes.push(text(asField)) };
     try {
       const flags = flagsOf(request);
       return { draft: await checkedDraft(there, flags, await wantedBy(there, request, flags), sources), notes };
@@ -65,7 +65,11 @@ function folderIn(path: string): string {
   return folder;
 }
 
-function wantedBy(context: Origin, { issue, prompt = '', repo }: TaskRequest, flags: TaskOptions): Promise<Wanted> {
+function wantedBy(
+  context: RequestOrigin,
+  { issue, prompt = '', repo }: TaskRequest,
+  flags: TaskOptions,
+): Promise<Wanted> {
   const isNamed = issue !== undefined && parseIssue(`${issue}`, context.env).repository !== null;
   if (repo === undefined && !isNamed) {
     throw new ControlError('bad-request', 'repo: name the repository, such as "acme/widgets"');

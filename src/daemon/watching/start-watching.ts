@@ -1,4 +1,4 @@
-import type { Catalogue } from '../../agents/specialists/catalogue.ts';
+import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawn } from '../../base/supervisor.ts';
 import { checkToken } from '../../github/api/access.ts';
@@ -24,7 +24,7 @@ import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { tellBranches } from './folder-branches.ts';
 import type { RestingPulls } from './resting-pulls.ts';
 import { tellUnwatched } from './unwatched-pulls.ts';
-import { type Submitted, WatchedIssues } from './watched-issues.ts';
+import { type SubmitOutcome, WatchedIssues } from './watched-issues.ts';
 
 /** Nobody waits for a timer, so the supervisor reports its errors under this name. */
 export const supervisedClock = (name: string): Clock => ({
@@ -55,7 +55,7 @@ export interface RunningWatcher extends Watching {
 export function startWatching(
   context: ProcessContext,
   service: PeerService,
-  catalogue: Catalogue,
+  catalogue: SpecialistCatalogue,
   log: Log,
   resting: RestingPulls | null = null,
 ): RunningWatcher {
@@ -139,7 +139,7 @@ export function startWatching(
             notes.push(`#${issue} ${waitText(blockers)}`);
             continue;
           }
-          const result: Submitted =
+          const result: SubmitOutcome =
             'refused' in trigger ? trigger : await issues.submit(watch, trigger).catch(refusedBy);
           if ('task' in result) backlog.push({ issue, task: result.task });
           else if (result.isFull) {

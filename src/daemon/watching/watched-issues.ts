@@ -1,5 +1,5 @@
 import { originOf } from '../../agents/attempt/prompt.ts';
-import { type Catalogue, effective } from '../../agents/specialists/catalogue.ts';
+import { effective, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isPassing } from '../../base/retry.ts';
 import { followMs } from '../../facts/groups.ts';
@@ -8,8 +8,8 @@ import type { RepositoryName } from '../../github/api/github.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, OwnPull } from '../../github/follow-up/pull-mesh.ts';
 import { visibleText } from '../../github/issue-text.ts';
 import { fetchIssue } from '../../github/issues.ts';
-import type { Mesh, WatchedRepository } from '../../github/watch/repository-watcher.ts';
-import type { Round, Trigger } from '../../github/watch/triggers.ts';
+import type { WatchedRepository, WatcherMesh } from '../../github/watch/repository-watcher.ts';
+import type { IssueRound, TriggerEvent } from '../../github/watch/triggers.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -27,15 +27,15 @@ import { addUsd, leftUsd } from '../../protocol/values/money.ts';
 import { commentIn, commentKey } from '../../protocol/values/notes.ts';
 import { issueIn, issueKey, pullPrefixIn } from '../../protocol/values/task-key.ts';
 import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
-import { draftOf, type Origin, ofIssue, ofPrompt } from '../requests/draft.ts';
+import { draftOf, ofIssue, ofPrompt, type RequestOrigin } from '../requests/draft.ts';
 import type { RestingPulls } from './resting-pulls.ts';
 
 /** `isFull`: it can be submitted once other tasks have ended. */
-export type Submitted = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
+export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
 
 /** Turns issues of watched repositories into tasks. */
-export class WatchedIssues implements Mesh {
-  readonly #origin: Origin;
+export class WatchedIssues implements WatcherMesh {
+  readonly #origin: RequestOrigin;
   readonly #service: PeerService;
   readonly #log: Log;
   readonly #resting: RestingPulls | null;
@@ -44,7 +44,7 @@ export class WatchedIssues implements Mesh {
   constructor(
     { env }: ProcessContext,
     service: PeerService,
-    { specialists }: Catalogue,
+    { specialists }: SpecialistCatalogue,
     log: Log,
     resting: RestingPulls | null = null,
   ) {
@@ -56,15 +56,15 @@ export class WatchedIssues implements Mesh {
     this.#specialists = effective(specialists);
   }
 
-  watches(): ReturnType<Mesh['watches']> {
+  watches(): ReturnType<WatcherMesh['watches']> {
     return this.#service.view().watches();
   }
 
-  async notePolls(keys: Parameters<Mesh['notePolls']>[0]): Promise<void> {
+  async notePolls(keys: Parameters<WatcherMesh['notePolls']>[0]): Promise<void> {
     await this.#service.command({ type: 'polls', keys });
   }
 
-  rounds(key: TaskKey): readonly (Round & { readonly task: TaskId })[] {
+  rounds(key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
     const view = this.#service.view();
     const rounds = view.rounds(key);
     return rounds.map(({ task, round, end, endedAt }) => {
@@ -105,7 +105,7 @@ export class WatchedIssues implements Mesh {
     return this.#specialists.has(name) || peers.some(({ advert }) => advert.specialties.includes(name));
   }
 
-  async start(repository: WatchedRepository, trigger: Trigger): Promise<string | null> {
+  async start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null> {
     try {
       const result = (await this.#answer(repository, trigger)) ?? (await this.submit(repository, trigger));
       return 'refused' in result ? result.refused : null;
@@ -117,7 +117,7 @@ export class WatchedIssues implements Mesh {
   }
 
   /** Submits the issue. @throws ForgeError */
-  async submit({ owner, name, budgetUsd, base }: WatchedRepository, asked: Trigger): Promise<Submitted> {
+  async submit({ owner, name, budgetUsd, base }: WatchedRepository, asked: TriggerEvent): Promise<SubmitOutcome> {
     const { issue: number, specialties: names } = asked;
     const trigger = recordOf(asked);
     const repository = { owner, name };
@@ -142,7 +142,7 @@ export class WatchedIssues implements Mesh {
   }
 
   /** Takes the comment as the answer if the issue's agent has asked a question. Otherwise returns null. */
-  async #answer(repository: RepositoryName, { issue, text }: Trigger): Promise<Submitted | null> {
+  async #answer(repository: RepositoryName, { issue, text }: TriggerEvent): Promise<SubmitOutcome | null> {
     const view = this.#service.view();
     const latest = view
       .rounds(issueKey(repository, issue))
@@ -155,7 +155,7 @@ export class WatchedIssues implements Mesh {
     return 'task' in reply ? { task: reply.task } : null;
   }
 
-  async say(keyStart: string, { by, at, comment, text }: Trigger): Promise<void> {
+  async say(keyStart: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
     const words = wordsIn(text);
     if (comment === null || words === '') return;
     for (const { task, state } of this.#about(keyStart)) {
@@ -182,7 +182,7 @@ export class WatchedIssues implements Mesh {
     return [...new Set(issues)];
   }
 
-  async stop(key: TaskKey, { event, by, at }: Trigger): Promise<void> {
+  async stop(key: TaskKey, { event, by, at }: TriggerEvent): Promise<void> {
     const closing = `the issue was closed${by === null ? ', moved or deleted' : ` by ${by.login}`}`;
     const reason = event === 'closed' ? closing : `stopped by ${by?.login} on GitHub`;
     // The clock of this PC may be late.
@@ -313,7 +313,7 @@ const wordsIn = (comment: string): string =>
 
 const isLongAgo = ({ attempts }: TaskState): boolean => Date.now() - (attempts.at(-1)?.endedAt ?? 0) > followMs;
 
-const recordOf = ({ by, at, comment }: Trigger): TriggerRecord => ({
+const recordOf = ({ by, at, comment }: TriggerEvent): TriggerRecord => ({
   event: comment === null ? 'label' : 'comment',
   by: by?.login ?? 'ghost',
   at,

@@ -4,7 +4,7 @@ import { bodyLimit } from 'hono/body-limit';
 import { usageError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { type Delivery, fromWebhook } from '../../github/watch/events.ts';
-import { type Listener, listenOn } from '../../peer/control/http/listen.ts';
+import { type HttpListener, listenOn } from '../../peer/control/http/listen.ts';
 import type { HttpAddress } from '../../peer/home/address.ts';
 
 export const webhookPath = '/webhook/github';
@@ -28,7 +28,7 @@ export async function webhooksFor(
   context: ProcessContext,
   { webhook: address }: { readonly webhook: HttpAddress | null },
   deliver: (delivery: Delivery) => void,
-): Promise<Listener | null> {
+): Promise<HttpListener | null> {
   if (address === null) return null;
   const app = webhookApp(webhookSecret(context), deliver);
   return listenOn(address, app.fetch, maxConnections, { what: 'the webhook', flag: '--webhook' });

@@ -141,9 +141,9 @@ const operations = [
   ['cherry-pick', 'sequencer'],
   ['bisect', 'BISECT_LOG'],
 ] as const;
-export type Operation = (typeof operations)[number][0];
+export type GitOperation = (typeof operations)[number][0];
 
-export async function readOperation(clone: string): Promise<Operation | null> {
+export async function readOperation(clone: string): Promise<GitOperation | null> {
   if (!(await hasRepository(clone))) return null;
   for (const [operation, path] of operations) {
     if (await isThere(join(clone, '.git', path))) return operation;

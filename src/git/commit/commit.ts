@@ -8,7 +8,7 @@ import { signOffOf, withoutSignOff } from './sign-off.ts';
 /** If signing takes longer, a program waits for a password. */
 const signMs = 10_000;
 
-export interface Identity {
+export interface GitIdentity {
   readonly name: string;
   readonly email: string;
   /** Options for git, if the person signs commits. */
@@ -20,13 +20,13 @@ export interface Identity {
 }
 
 /** The author if the person has not set a name and address in git. */
-export const meshIdentity: Identity = { name: 'issue-mesh', email: 'issue-mesh@localhost' };
+export const meshIdentity: GitIdentity = { name: 'issue-mesh', email: 'issue-mesh@localhost' };
 
 /** Claude Code credits itself like this in its commits. GitHub shows it beside the author. */
-export const claudeIdentity: Identity = { name: 'Claude', email: 'noreply@anthropic.com' };
+export const claudeIdentity: GitIdentity = { name: 'Claude', email: 'noreply@anthropic.com' };
 /** So does Codex. */
-export const codexIdentity: Identity = { name: 'Codex', email: 'noreply@openai.com' };
-const credit = ({ name, email }: Identity): string => `Co-authored-by: ${name} <${email}>`;
+export const codexIdentity: GitIdentity = { name: 'Codex', email: 'noreply@openai.com' };
+const credit = ({ name, email }: GitIdentity): string => `Co-authored-by: ${name} <${email}>`;
 const ownCredits = [claudeIdentity, codexIdentity].map(credit).join('|');
 const ownCredit = new RegExp(`^[ \\t]*(?:${ownCredits})[ \\t]*$\\n?`, 'gim');
 
@@ -50,9 +50,9 @@ export interface Signature {
   /** Null if nobody was asked for one. */
   readonly review: ReviewTrailer | null;
   /** Author and committer, whatever the agent's own commits say. */
-  readonly identity: Identity;
+  readonly identity: GitIdentity;
   /** The agent, if it is credited. */
-  readonly coAuthor: Identity | null;
+  readonly coAuthor: GitIdentity | null;
 }
 
 export interface NewCommit {
@@ -64,7 +64,7 @@ export interface NewCommit {
 }
 
 export async function commitTree(
-  identity: Identity,
+  identity: GitIdentity,
   { message, trailers, tree, parents }: NewCommit,
   options: GitOptions,
 ): Promise<CommitId> {
@@ -105,7 +105,8 @@ export function messageFor(title: string, said: readonly string[]): string {
 }
 
 /** For a commit below the last one, which alone has the mesh's own trailers. */
-export const creditTo = (coAuthor: Identity | null): readonly string[] => (coAuthor === null ? [] : [credit(coAuthor)]);
+export const creditTo = (coAuthor: GitIdentity | null): readonly string[] =>
+  coAuthor === null ? [] : [credit(coAuthor)];
 
 export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }: Signature): readonly string[] => [
   `Mesh-Task: ${task}`,

@@ -4,7 +4,7 @@ import { GitError, git } from '../git.ts';
 import { hasCommit, holds, line } from '../git-answers.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
-import { type Head, type Operation, readOperation, readTips, type Tip } from './clone-refs.ts';
+import { type GitOperation, type Head, readOperation, readTips, type Tip } from './clone-refs.ts';
 import { inPublish, type WorkRequest } from './import.ts';
 import { openRepositories } from './repositories.ts';
 import type { SnapshotRequest, Work } from './snapshot.ts';
@@ -12,7 +12,7 @@ import { changedPaths, filesInTree } from './staging/index-files.ts';
 
 /** Why the work in a clone cannot be published as it is. Its agent can fix each of these in a moment. */
 export type Complaint =
-  | { readonly code: 'unfinished-operation'; readonly operation: Operation }
+  | { readonly code: 'unfinished-operation'; readonly operation: GitOperation }
   | { readonly code: 'conflicts'; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
   /** The clone's files lack work that the agent has committed or stashed, or left in a worktree. */

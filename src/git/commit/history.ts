@@ -16,7 +16,7 @@ interface Commit {
 }
 
 /** What the agent's branch contains since the base. */
-export interface History {
+export interface BranchHistory {
   /** The agent's own commits, oldest first. */
   readonly own: readonly Commit[];
   /** The commits of the remote repository that the work builds on: the base, and what was merged. */
@@ -28,7 +28,7 @@ const mostCommits = 100;
 
 type HistoryRequest = Pick<WorkRequest, 'base' | 'start' | 'merged' | 'mirrorDir' | 'signal'>;
 
-export const withoutCommits = ({ base, merged }: Pick<HistoryRequest, 'base' | 'merged'>): History => ({
+export const withoutCommits = ({ base, merged }: Pick<HistoryRequest, 'base' | 'merged'>): BranchHistory => ({
   own: [],
   parents: merged === null ? [base] : [base, merged],
 });
@@ -44,7 +44,11 @@ const contains = (commit: CommitId, other: CommitId, options: GitOptions): Promi
   holds(['merge-base', '--is-ancestor', other, commit], options);
 
 /** Reads the history of `head`, which has the base: see `hasBase`. */
-export async function readHistory(request: HistoryRequest, head: CommitId, options: GitOptions): Promise<History> {
+export async function readHistory(
+  request: HistoryRequest,
+  head: CommitId,
+  options: GitOptions,
+): Promise<BranchHistory> {
   const { base, merged } = request;
   const input = [head, ...[base, ...(await remoteTips(request))].map((tip) => `^${tip}`), ''].join('\n');
   const order = ['--topo-order', '--reverse', `--max-count=${mostCommits + 1}`];

@@ -8,7 +8,7 @@ import { type GitOptions, git } from '../git.ts';
 import { found, hasCommit, holds, line, separated } from '../git-answers.ts';
 import { commitTree, messageFor, readChecks, trailersOf } from './commit.ts';
 import { inPublish } from './import.ts';
-import type { Committed, SnapshotRequest } from './snapshot.ts';
+import type { CommittedWork, SnapshotRequest } from './snapshot.ts';
 
 /**
  * The last commit of a branch whose history no longer contains `commit`, because somebody has replaced it with `git push
@@ -42,9 +42,9 @@ export interface Replaced {
  */
 export async function moveToNewHistory(
   request: SnapshotRequest,
-  work: Committed,
+  work: CommittedWork,
   { branch, from, to }: Replaced,
-): Promise<Committed> {
+): Promise<CommittedWork> {
   const { identity, title } = request;
   const options = inPublish(request);
   const tree = await applied(request, work.commit, from, to);

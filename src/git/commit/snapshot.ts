@@ -9,11 +9,11 @@ import { hasOddLines } from './checks/odd-lines.ts';
 import { type Head, hasOnlyCommitted, hasRepository, readHead } from './clone-refs.ts';
 import { commitTree, messageFor, readMessage, type Signature, trailersOf, withoutTrailers } from './commit.ts';
 import { type Complaint, complaintAbout } from './complaint.ts';
-import { type History, hasBase, keepCommits, readHistory, withoutCommits } from './history.ts';
+import { type BranchHistory, hasBase, keepCommits, readHistory, withoutCommits } from './history.ts';
 import { asBadResult, begin, importObjects, inPublish, type WorkRequest } from './import.ts';
 import { withoutLeftovers } from './leftovers.ts';
 import { borrowAll, borrowObjects } from './objects.ts';
-import type { Start } from './staging/agent-index.ts';
+import type { IndexBase } from './staging/agent-index.ts';
 import { type Artifacts, findArtifacts, undoArtifacts } from './staging/artifacts.ts';
 import { ownChanges, removeFiles } from './staging/index-files.ts';
 import { withOwnLineEnds } from './staging/line-endings.ts';
@@ -30,19 +30,19 @@ export interface SnapshotRequest extends WorkRequest, Signature {
   readonly about: string;
 }
 
-export interface Committed {
+export interface CommittedWork {
   readonly commit: CommitId;
   /** The commits of the remote repository that it builds on: the base, and what was merged. */
   readonly parents: readonly CommitId[];
 }
 
 /** What an agent has made in its clone. */
-export type Snapshot =
+export type WorkSnapshot =
   | ({
       readonly type: 'commit';
       readonly leftOut: readonly string[];
       readonly changesWorkflows: boolean;
-    } & Committed)
+    } & CommittedWork)
   | { readonly type: 'unchanged' }
   | { readonly type: 'complaint'; readonly complaint: Complaint };
 
@@ -59,7 +59,7 @@ export type Snapshot =
  * see what is published. `isCurrent` says whether the mirror has all that the agent can have fetched.
  * @throws GitError and WorkspaceError.
  */
-export async function takeSnapshot(request: SnapshotRequest, isCurrent: boolean): Promise<Snapshot> {
+export async function takeSnapshot(request: SnapshotRequest, isCurrent: boolean): Promise<WorkSnapshot> {
   const read = await readWork(request);
   const own = read.tree === read.baseTree ? [] : await ownChanges(read.history.parents, read.tree, inPublish(request));
   const isOdd = await hasOddLines(own, read, inPublish(request));
@@ -91,12 +91,12 @@ function isUnchanged({ merged }: SnapshotRequest, { tree, baseTree, head, histor
 }
 
 /** Saves the work in its current state, finished or not, as one commit. It is the base if nothing has changed. */
-export async function saveSnapshot(request: SnapshotRequest): Promise<Committed> {
+export async function saveSnapshot(request: SnapshotRequest): Promise<CommittedWork> {
   const work = await readWork(request);
   return work.tree === work.baseTree ? { commit: request.base, parents: [request.base] } : squash(request, work);
 }
 
-async function squash(request: SnapshotRequest, { tree, history: { own, parents } }: Work): Promise<Committed> {
+async function squash(request: SnapshotRequest, { tree, history: { own, parents } }: Work): Promise<CommittedWork> {
   const said = own.flatMap((commit) => (commit.parents.length > 1 ? [] : [commit.message]));
   const message = messageFor(request.title, said);
   const trailers = trailersOf(request);
@@ -126,7 +126,7 @@ export async function changesSince(
  * Creates the commit again in a new repository, with the current signature. Tests have run since the first time, and
  * could write to the old repository, `from`. Its objects are therefore checked when they are imported.
  */
-export async function retake(request: SnapshotRequest, last: Committed, from: string): Promise<CommitId> {
+export async function retake(request: SnapshotRequest, last: CommittedWork, from: string): Promise<CommitId> {
   const { commit } = last;
   await begin(request);
   const known = last.parents.map((parent) => `^${parent}`);
@@ -143,8 +143,8 @@ export interface Work {
   readonly baseTree: string;
   /** The tree with everything that is to be published. */
   readonly tree: string;
-  readonly head: Head & Start;
-  readonly history: History;
+  readonly head: Head & IndexBase;
+  readonly history: BranchHistory;
   readonly staged: Staged;
   /** Folders in which the agent has created repositories. `tree` does not contain them. */
   readonly nested: readonly string[];

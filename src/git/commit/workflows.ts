@@ -4,7 +4,7 @@ import { type CommitId, shortTask, type TaskId } from '../../protocol/values/ids
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { commitTree, readMessage } from './commit.ts';
-import type { Committed, SnapshotRequest } from './snapshot.ts';
+import type { CommittedWork, SnapshotRequest } from './snapshot.ts';
 import { ownChanges } from './staging/index-files.ts';
 
 /**
@@ -43,7 +43,7 @@ export type Publishable =
  */
 export async function leaveOutWorkflows(
   request: SnapshotRequest,
-  { commit, parents }: Committed,
+  { commit, parents }: CommittedWork,
 ): Promise<Publishable> {
   const { clone, publishDir: gitDir, scratch, base, identity, signal } = request;
   const inPublish: GitOptions = { gitDir, signal };

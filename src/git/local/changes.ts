@@ -8,7 +8,7 @@ import { line, separated } from '../git-answers.ts';
 import { commitOf, type LocalClone } from './clone.ts';
 
 /** What a person has not committed. */
-export interface Changes {
+export interface UncommittedChanges {
   /** New and changed files, with their sizes in bytes. */
   readonly written: ReadonlyMap<string, number>;
   readonly deleted: readonly string[];
@@ -23,7 +23,7 @@ const isSecretName = (path: string): boolean =>
   secretName.test(basename(path)) && !/example|sample|template/.test(basename(path));
 
 /** Reads the clone without writing to it. Ignored files are no changes. */
-export async function changesIn({ root, options }: LocalClone): Promise<Changes> {
+export async function changesIn({ root, options }: LocalClone): Promise<UncommittedChanges> {
   const status = await git(['status', '--porcelain', '-z', '--untracked-files=no', '--no-renames'], options);
   const excludes = neverWork.map((pattern) => `--exclude=${pattern}`);
   const others = await git(['ls-files', '-z', '--others', '--exclude-standard', ...excludes], options);
@@ -45,13 +45,13 @@ export async function changesIn({ root, options }: LocalClone): Promise<Changes>
   return { written, deleted, conflicted, leftOut };
 }
 
-export const changedCount = ({ written, deleted, conflicted }: Changes): number =>
+export const changedCount = ({ written, deleted, conflicted }: UncommittedChanges): number =>
   new Set([...written.keys(), ...deleted, ...conflicted]).size;
 
 /** The files with secrets that git does not track, or that have changed since `base`. A conversation or a new file may quote them. */
 export async function secretFilesIn(
   { options }: LocalClone,
-  { leftOut, written }: Changes,
+  { leftOut, written }: UncommittedChanges,
   base: CommitId,
 ): Promise<readonly string[]> {
   const { stdout } = await git(

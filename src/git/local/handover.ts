@@ -9,12 +9,12 @@ import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { found, joined, line, separated } from '../git-answers.ts';
 import { initBare } from '../mirror.ts';
-import type { Changes } from './changes.ts';
+import type { UncommittedChanges } from './changes.ts';
 import { type LocalClone, refusal } from './clone.ts';
 
 export interface HandoverRequest {
   readonly clone: LocalClone;
-  readonly changes: Changes;
+  readonly changes: UncommittedChanges;
   readonly head: CommitId;
   /** The last commit of the work's history that the repository has. */
   readonly base: CommitId;

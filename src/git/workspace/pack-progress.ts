@@ -3,22 +3,22 @@ import { join } from 'node:path';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitSession, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
-import { type Committed, type SnapshotRequest, saveSnapshot } from '../commit/snapshot.ts';
+import { type CommittedWork, type SnapshotRequest, saveSnapshot } from '../commit/snapshot.ts';
 import { WorkspaceError } from '../errors.ts';
 import { removeBlockers, removeFolder } from '../folders.ts';
-import type { Progress, Saving } from './workspace-parts.ts';
+import type { PackedWork, SaveOptions } from './workspace-parts.ts';
 
-export interface PackRequest {
+export interface PackProgressRequest {
   /** An empty folder for the bundle. It contains `request.scratch`. */
   readonly folder: string;
   readonly request: SnapshotRequest;
   /** The commit to save, and its repository. Null for the current state of the clone. */
-  readonly committed: (Committed & { readonly gitDir: string }) | null;
+  readonly committed: (CommittedWork & { readonly gitDir: string }) | null;
   readonly sessionDir: string;
 }
 
 /** Packs the work and the session into a bundle. Null if there is nothing to save; the folder is then removed. */
-export async function packProgress(pack: PackRequest, saving: Saving): Promise<Progress | null> {
+export async function packProgress(pack: PackProgressRequest, saving: SaveOptions): Promise<PackedWork | null> {
   const discard = (): Promise<void> => removeFolder(pack.folder);
   try {
     const packed = await writeBundle(pack, saving);
@@ -31,8 +31,8 @@ export async function packProgress(pack: PackRequest, saving: Saving): Promise<P
 }
 
 async function writeBundle(
-  { folder, request, committed, sessionDir }: PackRequest,
-  { hasSession, finished, whileStill }: Saving,
+  { folder, request, committed, sessionDir }: PackProgressRequest,
+  { hasSession, finished, whileStill }: SaveOptions,
 ) {
   const { scratch, clone, base, lent, signal } = request;
   const file = join(folder, 'bundle');

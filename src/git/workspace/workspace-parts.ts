@@ -1,9 +1,9 @@
 import { branchOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Packed } from '../bundle.ts';
-import type { Checks, Identity } from '../commit/commit.ts';
+import type { Checks, GitIdentity } from '../commit/commit.ts';
 import type { Custom } from '../commit/sign-off.ts';
-import type { Committed } from '../commit/snapshot.ts';
+import type { CommittedWork } from '../commit/snapshot.ts';
 import type { IndexFile } from '../commit/staging/index-files.ts';
 import type { Submodules } from '../commit/submodules.ts';
 import type { GitRemote } from '../git.ts';
@@ -15,8 +15,8 @@ export interface Attempt {
   readonly attempt: number;
   /** What the task answers: see `eventOf`. */
   readonly event: string;
-  readonly identity: Identity;
-  readonly coAuthor: Identity | null;
+  readonly identity: GitIdentity;
+  readonly coAuthor: GitIdentity | null;
   /** The format of the executor's session; null if it keeps none. */
   readonly session: string | null;
 }
@@ -65,17 +65,17 @@ export interface WorkspaceParts extends TitledAttempt {
   /** As in `Workspace`. */
   readonly changedSince: readonly string[] | null;
   /** Null if no checkpoint contains what the attempt starts with. */
-  readonly saved: Restored | null;
+  readonly saved: RestoredWork | null;
 }
 
 /** The saved work that a workspace continues from. */
-export interface Restored extends Checks {
-  /** As in `Progress`. */
+export interface RestoredWork extends Checks {
+  /** As in `PackedWork`. */
   readonly content: string;
   readonly tree: string;
 }
 
-export interface CommitOrigin extends Committed {
+export interface CommitOrigin extends CommittedWork {
   readonly base: CommitId;
   readonly custom: Custom;
   /** For work that has several commits. */
@@ -86,7 +86,7 @@ export interface CommitOrigin extends Committed {
   readonly leftBehind: readonly string[];
 }
 
-export interface Saving {
+export interface SaveOptions {
   readonly hasSession: boolean;
   /** The commit to save; null for the current state of the clone. */
   readonly commit: CommitId | null;
@@ -96,7 +96,7 @@ export interface Saving {
   readonly whileStill: <T>(read: () => Promise<T>) => Promise<T>;
 }
 
-export interface Progress extends Packed {
+export interface PackedWork extends Packed {
   readonly commit: CommitId;
   /** If the session was left out because it contains a secret: where the secret is from. */
   readonly secretInSession: string | null;

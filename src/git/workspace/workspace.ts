@@ -9,13 +9,13 @@ import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
 import { moveToNewHistory, replacementOf } from '../commit/rewritten.ts';
 import {
-  type Committed,
+  type CommittedWork,
   changesSince,
   readWork,
   retake,
-  type Snapshot,
   type SnapshotRequest,
   takeSnapshot,
+  type WorkSnapshot,
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { type IndexFile, stagedFilesIn } from '../commit/staging/index-files.ts';
@@ -30,9 +30,9 @@ import { removeIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitOrigin,
-  type Progress,
-  type Restored,
-  type Saving,
+  type PackedWork,
+  type RestoredWork,
+  type SaveOptions,
   signatureOf,
   type WorkspaceParts,
 } from './workspace-parts.ts';
@@ -57,7 +57,7 @@ export class Workspace {
    * changed since then.
    */
   readonly changedSince: readonly string[] | null;
-  readonly saved: Restored | null;
+  readonly saved: RestoredWork | null;
   /** The trailer that later commits and checkpoints carry. */
   reviewTrailer: ReviewTrailer | null;
   readonly #parts: WorkspaceParts;
@@ -65,7 +65,7 @@ export class Workspace {
   #lent: readonly LentFile[] = [];
   /** Files that were there before the agent started and that git does not track. */
   #prepared: ReadonlySet<string> = new Set();
-  /** What the commit in `publishDir` builds on: see `Committed`. */
+  /** What the commit in `publishDir` builds on: see `CommittedWork`. */
   #parents: readonly CommitId[];
   /** The branch whose history was replaced while the agent worked. */
   #movedFrom: string | null = null;
@@ -136,7 +136,7 @@ export class Workspace {
    * Commits the agent's work to `publishDir`. If there is nothing to commit, `publishDir` stays as it is. Call this
    * only when no process of the agent is running. The commit's trailers include `verified`.
    */
-  async snapshot(signal: AbortSignal, verified: boolean | null = null): Promise<Snapshot> {
+  async snapshot(signal: AbortSignal, verified: boolean | null = null): Promise<WorkSnapshot> {
     // The agent may have merged commits that are newer than the mirror. Unless the peer has them too, it cannot tell
     // them from the agent's own.
     const isCurrent = !(await hasFetched(this.clone)) || (await this.#parts.refresh(signal));
@@ -265,7 +265,7 @@ export class Workspace {
    * Packs the work and the session into a file. The work is either a `commit` that `snapshot` made or the current state
    * of the clone, in which the agent may still be working. Null if there is nothing to save.
    */
-  async pack(saving: Saving, signal: AbortSignal): Promise<Progress | null> {
+  async pack(saving: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
     const folder = await mkdtemp(join(this.#parts.root, 'checkpoint-'));
     const request = this.#request(join(folder, 'scratch'), signal);
     const committed = saving.commit && { ...this.#committed(saving.commit), gitDir: this.publishDir };
@@ -312,7 +312,7 @@ export class Workspace {
     );
   }
 
-  #committed(commit: CommitId): Committed {
+  #committed(commit: CommitId): CommittedWork {
     return { commit, parents: this.#parents };
   }
 
@@ -361,7 +361,7 @@ export class Workspace {
   }
 
   /** Call this after a checkpoint was saved. */
-  async noteSaved({ tree }: Pick<Progress, 'tree'>): Promise<void> {
+  async noteSaved({ tree }: Pick<PackedWork, 'tree'>): Promise<void> {
     this.#savedTree = tree;
     await this.writeRecord();
   }

@@ -25,7 +25,7 @@ import { packKept } from './kept-work.ts';
 import { removeIfEmpty, runningFolder, visibleFolder } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { Workspace } from './workspace.ts';
-import type { Attempt, Restored, WorkspaceParts } from './workspace-parts.ts';
+import type { Attempt, RestoredWork, WorkspaceParts } from './workspace-parts.ts';
 
 export interface OpenRequest extends Attempt {
   readonly remote: GitRemote;
@@ -221,7 +221,7 @@ async function restoreSession(root: string, { dir, base }: Mirror, published: Sa
   return changedPaths(published.commit, base.commit, { gitDir, signal });
 }
 
-async function restore(root: string, mirrorDir: string, saved: Saved, signal: AbortSignal): Promise<Restored> {
+async function restore(root: string, mirrorDir: string, saved: Saved, signal: AbortSignal): Promise<RestoredWork> {
   const scratch = join(root, 'restored');
   await mkdir(scratch);
   const { savedDir: gitDir, sessionDir } = foldersIn(root);

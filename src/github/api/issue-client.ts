@@ -40,7 +40,7 @@ const commentSchema = z.object({
 export type Comment = z.infer<typeof commentSchema>;
 
 const eventSchema = z.object({ id: z.int(), event: z.string(), actor: userSchema.optional() });
-export type IssueEvent = z.infer<typeof eventSchema>;
+export type ApiIssueEvent = z.infer<typeof eventSchema>;
 
 const pageSize = 100;
 
@@ -97,7 +97,7 @@ export class IssueClient {
   }
 
   /** What has happened to it, such as `closed`, oldest first. See https://docs.github.com/en/rest/using-the-rest-api/issue-event-types */
-  async events(number: number): Promise<readonly IssueEvent[]> {
+  async events(number: number): Promise<readonly ApiIssueEvent[]> {
     const asked = { ...this.#where, issue_number: number, per_page: pageSize };
     const events = await this.#octokit.paginate(this.#octokit.rest.issues.listEvents, asked);
     return parsed(z.array(eventSchema), events);

@@ -3,13 +3,13 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { isBlockedComment, isProgressComment } from '../report/marker.ts';
-import { type Comment, fromComment } from '../watch/events.ts';
-import type { Round } from '../watch/triggers.ts';
+import { fromComment, type WatchedComment } from '../watch/events.ts';
+import type { IssueRound } from '../watch/triggers.ts';
 import type { BlockedClient } from './client.ts';
 
 interface Parts {
   readonly client: BlockedClient;
-  readonly rounds: (key: TaskKey) => readonly Round[];
+  readonly rounds: (key: TaskKey) => readonly IssueRound[];
 }
 
 /**
@@ -30,7 +30,7 @@ export class BlockedIssues {
   }
 
   /** `recent` are the comments that nobody has read yet. */
-  async learn(repository: RepositoryName, { label }: Watch, recent: readonly Comment[]): Promise<void> {
+  async learn(repository: RepositoryName, { label }: Watch, recent: readonly WatchedComment[]): Promise<void> {
     const { client, rounds } = this.#parts;
     const known = this.#known ?? new Set();
     const trusted = new Map<string, boolean>();

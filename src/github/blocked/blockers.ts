@@ -2,7 +2,7 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../api/github.ts';
 import type { Environment } from '../api/settings.ts';
-import { fetchIssue, type IssueSnapshot, type Reading } from '../issues.ts';
+import { fetchIssue, type IssueReadOptions, type IssueSnapshot } from '../issues.ts';
 
 const blockersSchema = z.array(z.object({ number: z.int(), state: z.string(), html_url: z.string() }));
 
@@ -46,7 +46,7 @@ export async function findIssue(
   env: Environment,
   asked: RepositoryName,
   number: number,
-  reading: Reading,
+  reading: IssueReadOptions,
 ): Promise<FoundIssue> {
   const [{ createOctokit }, { gitHubSettings }, { ForgeError }, { openSolutions }] = await Promise.all([
     import('../api/github-http.ts'),

@@ -10,7 +10,7 @@ import { type Comment, IssueClient } from '../api/issue-client.ts';
 import { mayRepeat } from '../api/visibility.ts';
 import { Writers } from '../api/writers.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../report/marker.ts';
-import type { Round } from '../watch/triggers.ts';
+import type { IssueRound } from '../watch/triggers.ts';
 import { openBlockers } from './blockers.ts';
 import { openSolutions } from './solutions.ts';
 
@@ -47,7 +47,7 @@ export class BlockedClient {
   async blockers(
     repository: RepositoryName,
     issue: number,
-    rounds: (key: TaskKey) => readonly Round[],
+    rounds: (key: TaskKey) => readonly IssueRound[],
   ): Promise<readonly string[]> {
     const ours = new Set(rounds(issueKey(repository, issue)).map(({ pull }) => `#${pull}`));
     const pulls = (await this.#solutionsOf(repository, issue)).filter((pull) => !ours.has(pull));

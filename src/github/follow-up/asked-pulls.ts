@@ -1,7 +1,7 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../api/github.ts';
 import type { Desk } from '../watch/handle.ts';
-import type { History } from '../watch/history.ts';
+import type { TriggerHistory } from '../watch/history.ts';
 import { memoryMs } from '../watch/triggers.ts';
 import type { PullClient } from './client.ts';
 import type { OwnPull, PullMesh } from './pull-mesh.ts';
@@ -9,7 +9,7 @@ import type { OwnPull, PullMesh } from './pull-mesh.ts';
 interface Parts {
   readonly client: Pick<PullClient, 'obstacleTo'>;
   readonly mesh: Pick<PullMesh, 'ownPulls'>;
-  readonly history: History;
+  readonly history: TriggerHistory;
   readonly now: () => WallMs;
 }
 

@@ -5,7 +5,7 @@ import { parsed, unlessHidden } from '../api/answers.ts';
 import { type MergeRules, mergeRules } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
 import { visibleText } from '../issue-text.ts';
-import type { Check, FailedCheck } from './open-pull.ts';
+import type { FailedCheck, PullCheck } from './open-pull.ts';
 import { logOfStep, stepSchema } from './step-log.ts';
 
 const pageSize = 100;
@@ -26,7 +26,7 @@ const endsWell = new Set(['success', 'neutral', 'skipped']);
 /** `startup_failure`: the workflow file is broken. It has no log, and only a person can let an agent change it. */
 const hasNoResult = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
 
-function stateOfRun(status: string, conclusion: string | null | undefined): Check['state'] {
+function stateOfRun(status: string, conclusion: string | null | undefined): PullCheck['state'] {
   if (status === 'waiting') return 'waiting';
   if (status !== 'completed') return 'running';
   if (endsWell.has(conclusion ?? '')) return 'passed';
@@ -34,7 +34,7 @@ function stateOfRun(status: string, conclusion: string | null | undefined): Chec
 }
 
 /** Only a person can sign off a commit, so an agent would be paid for nothing. */
-const unlessSignOff = (name: string, state: Check['state']): Check['state'] =>
+const unlessSignOff = (name: string, state: PullCheck['state']): PullCheck['state'] =>
   state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name) ? 'stopped' : state;
 
 const outputSchema = z.object({
@@ -60,7 +60,7 @@ type Run = z.infer<typeof runSchema>;
 
 const actions = 'github-actions';
 
-const checkOf = ({ id, name, html_url, status, conclusion, app, output }: Run): Check => ({
+const checkOf = ({ id, name, html_url, status, conclusion, app, output }: Run): PullCheck => ({
   name,
   url: html_url ?? null,
   state: unlessSignOff(name, stateOfRun(status, conclusion)),
@@ -82,7 +82,7 @@ const statusesSchema = z.object({
 });
 type Status = z.infer<typeof statusesSchema>['statuses'][number];
 
-function stateOfStatus({ state, updated_at: updated }: Status, now: number): Check['state'] {
+function stateOfStatus({ state, updated_at: updated }: Status, now: number): PullCheck['state'] {
   if (state === 'success') return 'passed';
   if (state !== 'pending') return 'failed';
   return now - Date.parse(updated ?? '') < silentMs ? 'running' : 'waiting';
@@ -122,7 +122,7 @@ export class CheckClient {
    * A token that may not read check runs may still be able to read the jobs of GitHub Actions. What it cannot read is
    * left out.
    */
-  async of(where: Where, ref: string): Promise<readonly Check[]> {
+  async of(where: Where, ref: string): Promise<readonly PullCheck[]> {
     const runs =
       (await this.#unlessForbidden('runs', where, () => this.#runs(where, ref))) ??
       (await this.#unlessForbidden('jobs', where, () => this.#jobs(where, ref))) ??
@@ -133,13 +133,13 @@ export class CheckClient {
   }
 
   /** Empty if there is no such branch any more. */
-  async ofBranch(where: Where, branch: string): Promise<readonly Check[]> {
+  async ofBranch(where: Where, branch: string): Promise<readonly PullCheck[]> {
     const found = await unlessHidden(this.#octokit.rest.git.getRef({ ...where, ref: `heads/${branch}` }));
     return found === null ? [] : this.of(where, parsed(refSchema, found.data).object.sha);
   }
 
   /** What went wrong in these checks, as far as GitHub tells. */
-  failures(where: Where, failed: readonly Check[]): Promise<readonly FailedCheck[]> {
+  failures(where: Where, failed: readonly PullCheck[]): Promise<readonly FailedCheck[]> {
     return Promise.all(
       failed.map(async (check) => ({
         ...check,
@@ -167,7 +167,7 @@ export class CheckClient {
    * Lets GitHub Actions run failed jobs once more, because tests often fail by chance. Returns false if all of them have
    * run twice, or if this login may not do it.
    */
-  async repeat(where: Where, failed: readonly Check[]): Promise<boolean> {
+  async repeat(where: Where, failed: readonly PullCheck[]): Promise<boolean> {
     const jobs = await Promise.all(failed.map(({ job }) => this.#jobOf(where, job)));
     const runs = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
     const begun = await Promise.all(
@@ -191,7 +191,7 @@ export class CheckClient {
     }
   }
 
-  async #statuses(where: Where, ref: string): Promise<readonly Check[]> {
+  async #statuses(where: Where, ref: string): Promise<readonly PullCheck[]> {
     const statuses: Status[] = [];
     // Octokit's `paginate` does not recognize this list.
     for (let page = 1, isLast = false; !isLast; page += 1) {
@@ -253,7 +253,7 @@ export class CheckClient {
     return unlessHidden(asked.then(({ data }) => parsed(jobSchema, data)));
   }
 
-  async #failureOf(where: Where, { job: id }: Check): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
+  async #failureOf(where: Where, { job: id }: PullCheck): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
     const job = await this.#jobOf(where, id);
     if (id === null || job === null) return { step: null, log: null };
     if (job.steps?.length === 0) return { step: null, log: null, hasNoSteps: true };
@@ -264,7 +264,7 @@ export class CheckClient {
     return { step: step?.name ?? null, log };
   }
 
-  async #annotationsOf(where: Where, { run }: Check): Promise<readonly string[]> {
+  async #annotationsOf(where: Where, { run }: PullCheck): Promise<readonly string[]> {
     if (run === null) return [];
     const asked = this.#octokit.rest.checks.listAnnotations({ ...where, check_run_id: run, per_page: mostAnnotations });
     const found = await unlessHidden(asked.then(({ data }) => parsed(z.array(annotationSchema), data)));

@@ -14,9 +14,9 @@ import { AutoMerge } from './auto-merge.ts';
 import { CheckClient } from './checks.ts';
 import { missingOwners } from './code-owners.ts';
 import { type QueueState, queueStateIn, removalOf } from './merge-queue.ts';
-import type { Check, Decision, LineComment, OpenPull, Review, Wait } from './open-pull.ts';
-import { type Row, readOverview } from './overview.ts';
-import type { Action, Answers, Question } from './plan/state.ts';
+import type { LineComment, OpenPull, PullCheck, PullReview, ReviewDecision, Wait } from './open-pull.ts';
+import { type PullFingerprint, readOverview } from './overview.ts';
+import type { Answers, PullAction, Question } from './plan/state.ts';
 import { readConversations } from './resolved-threads.ts';
 
 const pageSize = 100;
@@ -127,7 +127,7 @@ function placeOf({ line, start_line: start, side, start_side, subject_type }: Pl
 }
 
 /** The last decision of each reviewer counts. */
-function decisionIn(reviews: readonly z.infer<typeof verdictSchema>[]): Decision {
+function decisionIn(reviews: readonly z.infer<typeof verdictSchema>[]): ReviewDecision {
   const decided = reviews.filter(
     ({ state }) => state === 'APPROVED' || state === 'CHANGES_REQUESTED' || state === 'DISMISSED',
   );
@@ -150,7 +150,9 @@ const verdictSchema = z.object({ user: userSchema, state: z.string() });
 
 const reviewSchema = z
   .object({ id: z.int(), user: userSchema, body: z.string(), submitted_at: timeSchema.optional() })
-  .transform(({ id, user, body, submitted_at: at }): Review => ({ id, by: nameOf(user), body, at: at ?? wallMs(0) }));
+  .transform(
+    ({ id, user, body, submitted_at: at }): PullReview => ({ id, by: nameOf(user), body, at: at ?? wallMs(0) }),
+  );
 
 /** A reply that GitHub refused in its thread is in the conversation. This puts it where it belongs. */
 function asReply({ user, body, created_at }: Comment, onLines: readonly LineComment[]): readonly LineComment[] {
@@ -188,8 +190,8 @@ function waitsText(waits: readonly Wait[]): string {
   return clip(text, Buffer.byteLength(text) > Limits.waitsFor ? Limits.waitsFor / 3 : Limits.waitsFor);
 }
 
-function resultOf(checks: readonly Check[]): PullFacts['checks'] {
-  const has = (state: Check['state']): boolean => checks.some((check) => check.state === state);
+function resultOf(checks: readonly PullCheck[]): PullFacts['checks'] {
+  const has = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
   if (checks.length === 0) return null;
   if (has('running')) return 'running';
   if (has('failed') || has('stopped')) return 'failed';
@@ -216,7 +218,7 @@ export class PullClient {
     repository: RepositoryName,
     numbers: readonly number[],
     isMerging = false,
-  ): Promise<ReadonlyMap<number, Row> | null> {
+  ): Promise<ReadonlyMap<number, PullFingerprint> | null> {
     return this.#mayQuery() ? readOverview(this.#octokit, repository, numbers, isMerging) : new Map();
   }
 
@@ -246,7 +248,7 @@ export class PullClient {
       const at = Date.parse(created_at);
       return at > (issue?.askedAt ?? 0) && at <= openedAt;
     });
-    const requestsIn = (comments: readonly Comment[]): readonly Review[] =>
+    const requestsIn = (comments: readonly Comment[]): readonly PullReview[] =>
       comments.flatMap(({ id, user, body, created_at }) => {
         if (body == null || !isRequest(body)) return [];
         return [{ id, by: nameOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
@@ -309,7 +311,7 @@ export class PullClient {
   /** Returns whether the pull request or its checks have changed. */
   async write(
     pull: OpenPull,
-    action: Exclude<Action, { type: 'submit' | 'cancel' | 'warn' }>,
+    action: Exclude<PullAction, { type: 'submit' | 'cancel' | 'warn' }>,
     rules: MergeRules,
   ): Promise<boolean> {
     const { repository, number } = pull;

@@ -7,10 +7,10 @@ import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { factsOf, isEndedPull, type PullClient } from './client.ts';
 import { type LineComment, type OpenPull, placeOf } from './open-pull.ts';
-import { digestOf, type Row } from './overview.ts';
+import { digestOf, type PullFingerprint } from './overview.ts';
 import { carryOut } from './plan/loop.ts';
 import { isNextToMerge } from './plan/plan.ts';
-import { type Action, type Memory, noMemory, type Outcome, type Snapshot } from './plan/state.ts';
+import { type ActionResult, noMemory, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
 import { waitsOf } from './plan/waits.ts';
 import { type FollowedRepository, type FollowUpTask, type OwnPull, type PullMesh, topicOf } from './pull-mesh.ts';
 
@@ -45,7 +45,7 @@ const tellAgainMs = 5 * 60_000;
 
 /** One pull request, as this poller knows it. */
 interface Followed {
-  memory: Memory;
+  memory: PullCache;
   readAt: number;
   /** What the mesh was last told, and when. */
   told: { readonly facts: PullFacts; readonly at: number } | null;
@@ -118,7 +118,12 @@ export class Follower {
     return true;
   }
 
-  async #lookAt(repository: FollowedRepository, own: OwnPull, followed: Followed, row?: Row): Promise<PullFacts> {
+  async #lookAt(
+    repository: FollowedRepository,
+    own: OwnPull,
+    followed: Followed,
+    row?: PullFingerprint,
+  ): Promise<PullFacts> {
     const { client, mesh, isRequest, isStopped, continuedAt, now } = this.#parts;
     const prefix = pullKeyPrefix(repository, own.number);
     const tasks = mesh.followUps(prefix);
@@ -172,8 +177,8 @@ export class Follower {
     own: OwnPull,
     pull: OpenPull,
     tasks: readonly FollowUpTask[],
-    row?: Row,
-  ): Promise<Snapshot> {
+    row?: PullFingerprint,
+  ): Promise<PullSnapshot> {
     const { client, mesh, mayAsk, isStopped, continuedAt } = this.#parts;
     const people = [...pull.comments, ...pull.reviews].map(({ by }) => by);
     const writers = new Set<string>();
@@ -198,10 +203,10 @@ export class Follower {
 
   async #perform(
     repository: FollowedRepository,
-    snapshot: Snapshot,
+    snapshot: PullSnapshot,
     followed: Followed,
-    action: Action,
-  ): Promise<Outcome> {
+    action: PullAction,
+  ): Promise<ActionResult> {
     const { client, mesh } = this.#parts;
     const { pull, own, rules } = snapshot;
     switch (action.type) {

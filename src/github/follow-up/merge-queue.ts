@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { unlessHidden } from '../api/answers.ts';
 import { askGraphql } from '../api/graphql.ts';
-import type { IssueEvent } from '../api/issue-client.ts';
+import type { ApiIssueEvent } from '../api/issue-client.ts';
 import type { OpenPull } from './open-pull.ts';
 
 /** GitHub has thrown a pull request out of the merge queue. */
@@ -15,7 +15,7 @@ export interface Removal {
 }
 
 /** Whether the queue itself has removed a pull request. If a person does it, the event has that person's name. */
-export const isByQueue = ({ event, actor }: IssueEvent): boolean =>
+export const isByQueue = ({ event, actor }: ApiIssueEvent): boolean =>
   event === 'removed_from_merge_queue' && actor?.login === 'github-merge-queue[bot]';
 
 /** The REST API says neither why, nor which commit was tested. The last item is a commit if somebody has pushed since. */
@@ -50,7 +50,7 @@ const last = {
 export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly event: number };
 
 /** `events` are those of the pull request, oldest first. */
-export function queueStateIn(events: readonly IssueEvent[]): QueueState {
+export function queueStateIn(events: readonly ApiIssueEvent[]): QueueState {
   const last = events.findLast(({ event }) => event.endsWith('_merge_queue'));
   if (last !== undefined && isByQueue(last)) return { type: 'removed', event: last.id };
   return { type: last?.event === 'added_to_merge_queue' ? 'queued' : 'none' };

@@ -27,7 +27,7 @@ export interface LineComment {
 }
 
 /** The own text of a review that asks for something, without its comments on lines, or a request in the conversation. */
-export interface Review {
+export interface PullReview {
   /** Whether it is a comment in the conversation. */
   readonly isComment?: true;
   /** The issue that has the comment, if it was written before the pull request was opened. */
@@ -39,10 +39,10 @@ export interface Review {
 }
 
 /** What the reviewers have decided. Null if they have not. */
-export type Decision = 'approved' | 'changes-requested' | null;
+export type ReviewDecision = 'approved' | 'changes-requested' | null;
 
 /** A check of the head commit: of GitHub Actions, or of a service. */
-export interface Check {
+export interface PullCheck {
   readonly name: string;
   /**
    * `waiting`: only a person can let it go on. `stopped`: it ended without a result, because somebody cancelled it or has
@@ -59,7 +59,7 @@ export interface Check {
 }
 
 /** A failed check with what is known about the failure. */
-export interface FailedCheck extends Check {
+export interface FailedCheck extends PullCheck {
   readonly step: string | null;
   /** The end of what the step has printed. Null if GitHub does not show it. */
   readonly log: string | null;
@@ -97,9 +97,9 @@ export interface OpenPull {
   /** Whether it must contain the newest commit of its base before it can be merged, and does not. */
   readonly isBehind: boolean;
   readonly comments: readonly LineComment[];
-  readonly reviews: readonly Review[];
-  readonly checks: readonly Check[];
-  readonly decision: Decision;
+  readonly reviews: readonly PullReview[];
+  readonly checks: readonly PullCheck[];
+  readonly decision: ReviewDecision;
   /** How many people and teams were asked for a review that they have not given yet. */
   readonly askedReviewers: number;
   /** The teams among them, without the name of the organization. */

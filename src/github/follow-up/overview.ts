@@ -42,7 +42,7 @@ const rowSchema = z
   }));
 
 /** Enough of a pull request to tell that it has changed. */
-export type Row = z.infer<typeof rowSchema>;
+export type PullFingerprint = z.infer<typeof rowSchema>;
 
 const schema = z.object({ repository: z.record(z.string(), rowSchema.nullable().catch(null)) });
 
@@ -55,8 +55,8 @@ export async function readOverview(
   repository: RepositoryName,
   numbers: readonly number[],
   isMerging: boolean,
-): Promise<ReadonlyMap<number, Row> | null> {
-  const rows = new Map<number, Row>();
+): Promise<ReadonlyMap<number, PullFingerprint> | null> {
+  const rows = new Map<number, PullFingerprint>();
   if (numbers.length <= mostWithoutOverview) return rows;
   try {
     for (let from = 0; from < numbers.length; from += perQuery) {
@@ -77,7 +77,7 @@ export async function readOverview(
 }
 
 /** Stays the same on every PC while neither the row nor `context` changes, for up to a day. */
-export function digestOf(number: number, row: Row, context: unknown, now: number): string {
+export function digestOf(number: number, row: PullFingerprint, context: unknown, now: number): string {
   // The golden ratio spreads consecutive numbers evenly over the day.
   const day = Math.floor(now / sweepMs + ((number * 0.618034) % 1));
   return createHash('sha256')

@@ -3,7 +3,7 @@ import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
 import { isOwnComment } from '../text/replies.ts';
-import type { Check, LineComment, OpenPull, Review } from './open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullReview } from './open-pull.ts';
 
 type PullSource = Extract<Source, { type: 'pull' }>;
 
@@ -16,7 +16,7 @@ export type Need =
       readonly why: 'reviews';
       readonly key: TaskKey;
       readonly threads: readonly Thread[];
-      readonly reviews: readonly Review[];
+      readonly reviews: readonly PullReview[];
     }
   | ChecksNeed
   | { readonly why: 'conflict'; readonly key: TaskKey };
@@ -24,7 +24,7 @@ export type Need =
 export interface ChecksNeed {
   readonly why: 'checks';
   readonly key: TaskKey;
-  readonly failed: readonly Check[];
+  readonly failed: readonly PullCheck[];
   /** The names of checks that also fail on the base, so that this pull request cannot fix them. */
   readonly alsoOnBase: readonly string[];
   /** Whether they have failed only in the merge queue, together with the newest base. */
@@ -171,7 +171,7 @@ const conflictOf = (pull: OpenPull): Need | null =>
 export const hasGivenUp = ({ checks }: OpenPull, { redCommits }: Pick<Known, 'redCommits'>): boolean =>
   redCommits >= maxRedCommits && isRed(checks);
 
-const isRed = (checks: readonly Check[]): boolean =>
+const isRed = (checks: readonly PullCheck[]): boolean =>
   checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
 
 /** Acts once for each head commit, after all checks have ended. */
@@ -182,7 +182,7 @@ function checksOf(pull: OpenPull, { redCommits }: Known): ChecksNeed | null {
 }
 
 /** The same for checks of the merge queue. Null if the mesh has tried to fix this commit, or too many before it. */
-export function checksNeedOf(pull: OpenPull, failed: readonly Check[], known: Known): ChecksNeed | null {
+export function checksNeedOf(pull: OpenPull, failed: readonly PullCheck[], known: Known): ChecksNeed | null {
   const key = known.renewed(keyOf(pull, 'checks', pull.head));
   return known.isAnswered(key) || known.redCommits >= maxRedCommits
     ? null
@@ -200,7 +200,7 @@ export const sourceOf = ({ number, url, branch, fork }: OpenPull, need: Need): P
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 
-function answeredIn(asked: readonly Review[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
+function answeredIn(asked: readonly PullReview[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
   const [reviews, comments] = [false, true].map((isComment) =>
     asked.filter((one) => (one.isComment === true) === isComment).map(({ id }) => id),
   );

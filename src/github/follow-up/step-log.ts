@@ -12,7 +12,7 @@ export const stepSchema = z.object({
   started_at: timeSchema,
   completed_at: timeSchema,
 });
-export type Step = z.infer<typeof stepSchema>;
+export type JobStep = z.infer<typeof stepSchema>;
 
 /** Each line of a job's log begins with its time: `2026-01-02T03:04:05.1234567Z npm test`. */
 const timed = /^\uFEFF?(\d{4}-\d\d-\d\dT[\d:]+)(?:\.\d+)?Z /;
@@ -22,7 +22,7 @@ const error = '##[error]';
  * The end of what a step has printed. GitHub has one log for all steps, and after the failed one come the logs of service
  * containers and the clean-up.
  */
-export function logOfStep(log: string, step: Step | null): string {
+export function logOfStep(log: string, step: JobStep | null): string {
   // Comparisons with an unknown time are false, so the line is kept.
   const from = Date.parse(step?.started_at ?? '');
   const to = Date.parse(step?.completed_at ?? '');

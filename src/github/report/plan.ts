@@ -12,7 +12,7 @@ export interface Shown {
   readonly editedAt: number;
 }
 
-export interface Snapshot {
+export interface ReportSnapshot {
   readonly reported: Reported;
   readonly nameOf: NonNullable<NameOf>;
   /** Null until it was read. */
@@ -22,7 +22,7 @@ export interface Snapshot {
 }
 
 /** What is known about the comment of one issue. */
-export interface Memory {
+export interface ReportCache {
   /** Oldest first. Null: they must be read, because another PC may have changed them. */
   readonly comments: readonly Shown[] | null;
   /** The one that was just written. GitHub may not list it yet. */
@@ -34,7 +34,7 @@ export interface Memory {
   readonly writtenAt: number;
 }
 
-export const noMemory: Memory = {
+export const noMemory: ReportCache = {
   comments: null,
   created: null,
   hadComment: false,
@@ -42,19 +42,23 @@ export const noMemory: Memory = {
   writtenAt: Number.NEGATIVE_INFINITY,
 };
 
-export type Action =
+export type ReportAction =
   | { readonly type: 'read-repository' }
   | { readonly type: 'read' }
   | { readonly type: 'create'; readonly body: string }
   | { readonly type: 'edit'; readonly id: number; readonly body: string }
   | { readonly type: 'remove'; readonly id: number };
 
-export type Step = Action | { readonly type: 'wait'; readonly ms: number } | { readonly type: 'rest' };
+export type ReportStep = ReportAction | { readonly type: 'wait'; readonly ms: number } | { readonly type: 'rest' };
 
-const rest: Step = { type: 'rest' };
+const rest: ReportStep = { type: 'rest' };
 
 /** The next step for the progress comment of an issue. Pure. */
-export function plan({ reported, nameOf, repository, isQuotaLow }: Snapshot, memory: Memory, now: number): Step {
+export function plan(
+  { reported, nameOf, repository, isQuotaLow }: ReportSnapshot,
+  memory: ReportCache,
+  now: number,
+): ReportStep {
   const hasEnded = isEnded(reported.task);
   // The result is written anyway: it comes once, and people wait for it.
   if (memory.isRefused || (isQuotaLow && !hasEnded)) return rest;
@@ -75,32 +79,36 @@ export function plan({ reported, nameOf, repository, isQuotaLow }: Snapshot, mem
   return comment === undefined ? { type: 'create', body } : { type: 'edit', id: comment.id, body };
 }
 
-export function afterRead(memory: Memory, listed: readonly Shown[]): Memory {
+export function afterRead(memory: ReportCache, listed: readonly Shown[]): ReportCache {
   const { created } = memory;
   const comments = created === null || listed.some(({ id }) => id === created.id) ? listed : [...listed, created];
   return { ...memory, comments, created: null, hadComment: memory.hadComment || comments.length > 0 };
 }
 
-export const afterCreate = (memory: Memory, created: Shown): Memory => ({
+export const afterCreate = (memory: ReportCache, created: Shown): ReportCache => ({
   ...memory,
   comments: null,
   created,
   writtenAt: created.editedAt,
 });
 
-export const afterEdit = (memory: Memory, edited: Shown): Memory => ({
+export const afterEdit = (memory: ReportCache, edited: Shown): ReportCache => ({
   ...memory,
   comments: memory.comments && [edited],
   writtenAt: edited.editedAt,
 });
 
-export const afterRemove = (memory: Memory, removed: number): Memory => ({
+export const afterRemove = (memory: ReportCache, removed: number): ReportCache => ({
   ...memory,
   comments: memory.comments?.filter(({ id }) => id !== removed) ?? null,
 });
 
 /** A write may have been carried out although it failed, so the comments are read again. */
-export const afterFailure = (memory: Memory, isRefused: boolean): Memory => ({ ...memory, comments: null, isRefused });
+export const afterFailure = (memory: ReportCache, isRefused: boolean): ReportCache => ({
+  ...memory,
+  comments: null,
+  isRefused,
+});
 
 export const lastChangeOf = ({ task }: Pick<Reported, 'task'>): number =>
   Math.max(

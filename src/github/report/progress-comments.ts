@@ -11,19 +11,19 @@ import { Writers } from '../api/writers.ts';
 import type { Clock } from '../watch/watcher.ts';
 import { isProgressComment } from './marker.ts';
 import {
-  type Action,
   afterCreate,
   afterEdit,
   afterFailure,
   afterRead,
   afterRemove,
   lastChangeOf,
-  type Memory,
   noMemory,
   plan,
+  type ReportAction,
+  type ReportCache,
+  type ReportSnapshot,
+  type ReportStep,
   type Shown,
-  type Snapshot,
-  type Step,
 } from './plan.ts';
 import type { Reported } from './progress-text.ts';
 
@@ -39,8 +39,8 @@ const mostSingleReads = 3;
 interface Tracked {
   readonly repository: RepositoryName;
   readonly issue: number;
-  wanted: Pick<Snapshot, 'reported' | 'nameOf'>;
-  memory: Memory;
+  wanted: Pick<ReportSnapshot, 'reported' | 'nameOf'>;
+  memory: ReportCache;
   /** How many tasks with this key were known at the last report. */
   tasks: number;
   isBusy: boolean;
@@ -60,7 +60,7 @@ export class ProgressComments {
   readonly #freeAt: () => WallMs;
   readonly #startedAt: WallMs;
   readonly #known = new Map<string, Tracked>();
-  readonly #repositories = new Map<string, Snapshot['repository']>();
+  readonly #repositories = new Map<string, ReportSnapshot['repository']>();
   #isClosed = false;
   /** The name that this PC comments under, once it is known. */
   #login: string | null = null;
@@ -133,7 +133,7 @@ export class ProgressComments {
     return Date.parse(task.createdAt) < this.#startedAt && this.#clock.now() < this.#startedAt + catchUpMs;
   }
 
-  #plan({ repository: name, wanted, memory }: Tracked): Step {
+  #plan({ repository: name, wanted, memory }: Tracked): ReportStep {
     const now = this.#clock.now();
     const repository = this.#repositories.get(watchKeyOf(name)) ?? null;
     return plan({ ...wanted, repository, isQuotaLow: this.#freeAt() > now }, memory, now);
@@ -160,7 +160,7 @@ export class ProgressComments {
     }
   }
 
-  async #perform(known: Tracked, action: Action): Promise<void> {
+  async #perform(known: Tracked, action: ReportAction): Promise<void> {
     const { repository, issue } = known;
     const issues = new IssueClient(this.#github.octokit, repository);
     switch (action.type) {

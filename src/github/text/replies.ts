@@ -8,7 +8,7 @@ type PullSource = Extract<Source, { type: 'pull' }>;
 const maxReply = 10_000;
 const head = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
 
-export interface Reply {
+export interface ReviewReply {
   /** The first comment of the review thread that gets the reply. Null: the pull request's conversation. */
   readonly comment: number | null;
   readonly body: string;
@@ -45,7 +45,7 @@ export function splitReplies(said: string | null): {
 }
 
 /** What is known about the work, whatever the agent says. `files` null: unknown. */
-export interface Changes {
+export interface ChangeSummary {
   readonly commit: CommitId;
   readonly files: readonly string[] | null;
 }
@@ -53,7 +53,7 @@ export interface Changes {
 const maxFiles = 5;
 
 /** The reply for an agent that has said nothing. It promises no more than what is known. */
-function changesText({ commit, files }: Changes): string {
+function changesText({ commit, files }: ChangeSummary): string {
   const at = commit.slice(0, 7);
   if (files === null) return `An agent worked on this in ${at}. It did not say more.`;
   if (files.length === 0) return 'An agent worked on this and changed nothing. It did not say more.';
@@ -71,8 +71,8 @@ export function repliesTo(
   source: Pick<PullSource, 'threads' | 'reviews' | 'comments' | 'onIssue' | 'url'>,
   { summary, replies }: ReturnType<typeof splitReplies>,
   event: string,
-  changes: Changes,
-): readonly Reply[] {
+  changes: ChangeSummary,
+): readonly ReviewReply[] {
   const { threads, reviews = [], comments = [], onIssue, url } = source;
   const pageOf = (id: number): string =>
     onIssue?.comments.includes(id) ? url.replace(/pull\/\d+$/, `issues/${onIssue.number}`) : url;
@@ -99,7 +99,7 @@ const markerOf = (event: string): string => `<!-- issue-mesh: event ${event} -->
 export const isOwnComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 
 /** The same reply for the conversation of the pull request, if GitHub refuses it in its thread. */
-export function outsideThread({ comment, marker, body }: Reply): Reply {
+export function outsideThread({ comment, marker, body }: ReviewReply): ReviewReply {
   const own = marker.replace(/ -->$/, ` thread ${comment} -->`);
   const about = `About [this comment](#discussion_r${comment}):`;
   return { comment: null, marker: own, body: `${about}\n\n${body.replace(marker, own)}` };

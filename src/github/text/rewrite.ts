@@ -4,7 +4,7 @@ import { withoutHidingFormulas } from './formulas.ts';
 import { HtmlText } from './html-text.ts';
 
 /** How the visible parts of a text are written. */
-export interface Style {
+export interface RewriteRules {
   readonly text: (text: string) => string;
   readonly code: (code: string) => string;
   /** `text` is already written in this style. */
@@ -27,18 +27,18 @@ const parser = new MarkdownIt({ html: true, ...limits }).use(footnotes).disable(
  * Rewrites a Markdown text with only the known, visible parts. This leaves out everything that GitHub hides: comments,
  * attributes, titles and alternative texts of images, unused link definitions, …
  */
-export const rewritten = (markdown: string, style: Style): string =>
+export const rewritten = (markdown: string, style: RewriteRules): string =>
   new Writer(markdown, style).blocks().join('\n\n').trim();
 
 class Writer {
   readonly #tokens: readonly Token[];
-  readonly #style: Style;
+  readonly #style: RewriteRules;
   readonly #html: HtmlText;
   /** The code spans of the current paragraph. Its text has placeholders for them: the index between two `mark`s. */
   readonly #codes: string[] = [];
   #at = 0;
 
-  constructor(markdown: string, style: Style) {
+  constructor(markdown: string, style: RewriteRules) {
     this.#tokens = parser.parse(markdown, {});
     this.#style = style;
     this.#html = new HtmlText(markdown, style.image);

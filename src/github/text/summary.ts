@@ -2,7 +2,7 @@ import { harmless, harmlessCode } from '../../base/harmless.ts';
 import { clip } from '../../base/lines.ts';
 import { fenced } from './fenced.ts';
 import { withoutInvisible } from './invisible.ts';
-import { rewritten, type Style } from './rewrite.ts';
+import { type RewriteRules, rewritten } from './rewrite.ts';
 
 const maxLength = 20_000;
 
@@ -16,7 +16,7 @@ export function summaryText(summary: string): string {
   return text.length > 2 * maxLength ? fenced(summary, maxLength) : text;
 }
 
-const harmlessStyle: Style = {
+const harmlessStyle: RewriteRules = {
   text: (text) =>
     harmless(withoutInvisible(text))
       .split(address)

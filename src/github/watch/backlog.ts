@@ -7,12 +7,12 @@ import type { RepositoryName } from '../api/github.ts';
 import { permissionOf } from '../api/writers.ts';
 import { refusalOf } from '../who-may-start.ts';
 import { fromListedEvent, type IssueEvent, listedEventSchema } from './events.ts';
-import { type Trigger, triggerIn } from './triggers.ts';
+import { type TriggerEvent, triggerIn } from './triggers.ts';
 
 /** An open issue that has the label, and the event that put it there. */
 export interface Labelled {
   readonly issue: number;
-  readonly trigger: Trigger | { readonly refused: string };
+  readonly trigger: TriggerEvent | { readonly refused: string };
 }
 
 const issueSchema = z.object({ number: z.int().positive(), pull_request: z.unknown().optional() });
@@ -38,7 +38,7 @@ export async function labelledIssues(octokit: Octokit, watch: Watch): Promise<re
   return found.flatMap(({ number, pull_request }) => (pull_request == null ? [number] : []));
 }
 
-async function allowed(trigger: Trigger | null, octokit: Octokit, watch: Watch): Promise<Labelled['trigger']> {
+async function allowed(trigger: TriggerEvent | null, octokit: Octokit, watch: Watch): Promise<Labelled['trigger']> {
   if (trigger === null) return { refused: 'GitHub does not say who put the label on' };
   const { by } = trigger;
   const refused = refusalOf(by, by === null || by.isBot ? null : await permissionOf(octokit, watch, by.login), watch);
@@ -61,7 +61,7 @@ export async function eventsOf(
 }
 
 /** The event that put the label on the issue for the last time. */
-function labelTriggerIn(events: readonly IssueEvent[], watch: Watch): Trigger | null {
+function labelTriggerIn(events: readonly IssueEvent[], watch: Watch): TriggerEvent | null {
   const triggers = events.flatMap((event) => triggerIn(event, { ...watch, since: wallMs(0) }, () => false) ?? []);
   return triggers.findLast(({ type }) => type === 'start') ?? null;
 }

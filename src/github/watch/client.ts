@@ -16,8 +16,8 @@ import { BlockedClient } from '../blocked/client.ts';
 import { PullClient } from '../follow-up/client.ts';
 import { answerMarker } from '../report/marker.ts';
 import { eventsOf } from './backlog.ts';
-import { type Comment, commentSchema, type IssueEvent, type ListedEvent, listedEventSchema } from './events.ts';
-import type { Page, Source } from './feed.ts';
+import { commentSchema, type IssueEvent, type ListedEvent, listedEventSchema, type WatchedComment } from './events.ts';
+import type { FeedSource, Page } from './feed.ts';
 import { homeOf, isSolved } from './presence.ts';
 
 const pageSize = 100;
@@ -100,7 +100,7 @@ export class WatchClient {
     return permissionOf(this.#octokit, repository, login);
   }
 
-  issueEvents({ owner, name }: RepositoryName): Source<ListedEvent> {
+  issueEvents({ owner, name }: RepositoryName): FeedSource<ListedEvent> {
     const list = this.#octokit.rest.issues.listEventsForRepo;
     return {
       page: (page, etag) =>
@@ -115,7 +115,7 @@ export class WatchClient {
     return eventsOf(this.#octokit, repository, issue);
   }
 
-  comments({ owner, name }: RepositoryName): Source<Comment> {
+  comments({ owner, name }: RepositoryName): FeedSource<WatchedComment> {
     const list = this.#octokit.rest.issues.listCommentsForRepo;
     const order = { sort: 'updated', direction: 'desc', per_page: pageSize } as const;
     return {

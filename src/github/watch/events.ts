@@ -57,7 +57,7 @@ export const commentSchema = z.object({
   /** `…/issues/7#issuecomment-1`, or `…/pull/7#issuecomment-1` for a pull request. */
   html_url: z.string(),
 });
-export type Comment = z.infer<typeof commentSchema>;
+export type WatchedComment = z.infer<typeof commentSchema>;
 
 const accountOf = (account: z.infer<typeof accountSchema> | null | undefined): Account | null =>
   account == null
@@ -81,7 +81,7 @@ export function fromListedEvent({ id, event, actor, created_at: at, label, issue
  * Null if the address is unknown. A poll does not show what an edit changed, so the whole text gets the time at
  * which the comment was created. An edit therefore starts nothing if the issue has had a task since then.
  */
-export function fromComment(comment: Comment): IssueEvent | null {
+export function fromComment(comment: WatchedComment): IssueEvent | null {
   const [, kind, number] = /\/(issues|pull)\/(\d+)#[^/]*$/.exec(comment.html_url) ?? [];
   if (number === undefined) return null;
   const event = commentEvent(comment, Number(number), comment.created_at, null);
@@ -89,7 +89,7 @@ export function fromComment(comment: Comment): IssueEvent | null {
 }
 
 const commentEvent = (
-  { id, user, body, updated_at }: Comment,
+  { id, user, body, updated_at }: WatchedComment,
   issue: number,
   at: WallMs,
   before: string | null,

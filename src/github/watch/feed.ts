@@ -8,7 +8,7 @@ export interface Page<Item> {
 }
 
 /** How to read a list that GitHub sorts by time. */
-export interface Source<Item> {
+export interface FeedSource<Item> {
   /** Null if the page still has this ETag. Such an answer costs no rate limit. */
   readonly page: (number: number, etag: string | null) => Promise<Page<Item> | null>;
   readonly timeOf: (item: Item) => WallMs;
@@ -21,13 +21,13 @@ const overlapMs = 5 * 60_000;
 
 /** Reads what is new in a list, across pages and pauses. */
 export class Feed<Item> {
-  readonly #source: Source<Item>;
+  readonly #source: FeedSource<Item>;
   #etag: string | null = null;
   /** The time of the newest item that was handled. */
   #newest = 0;
   #handled: ReadonlySet<string> = new Set();
 
-  constructor(source: Source<Item>) {
+  constructor(source: FeedSource<Item>) {
     this.#source = source;
   }
 

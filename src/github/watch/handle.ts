@@ -6,27 +6,27 @@ import type { Permission } from '../api/writers.ts';
 import { refusalOf } from '../who-may-start.ts';
 import { answerTo } from './answer.ts';
 import type { IssueEvent } from './events.ts';
-import type { History } from './history.ts';
+import type { TriggerHistory } from './history.ts';
 import {
   asAnswer,
+  type IssueRound,
   isDuringWork,
   isUnhandled,
   latestOfEach,
   pullStoppedAt,
-  type Round,
   relevantSince,
-  type Trigger,
+  type TriggerEvent,
   triggerIn,
 } from './triggers.ts';
 
 /** What `handleEvents` needs to know and do for one watched repository. The asynchronous methods throw ForgeError. */
 export interface Desk {
   readonly watch: Watch;
-  readonly history: Pick<History, 'add' | 'stoppedAt'>;
+  readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
   now(): WallMs;
   isSpecialty(name: string): boolean;
   /** All tasks of the issue. */
-  rounds(issue: number): readonly Round[];
+  rounds(issue: number): readonly IssueRound[];
   permission(login: string): Promise<Permission>;
   /** Whether other issues must be closed first. If so, says it on the issue. */
   isBlocked(issue: number): Promise<boolean>;
@@ -35,23 +35,23 @@ export interface Desk {
   /** Handles the issue's events again at the next look. */
   postpone(issue: number): void;
   /** Starts work on the issue. Returns why it cannot start, or null. */
-  start(trigger: Trigger): Promise<string | null>;
+  start(trigger: TriggerEvent): Promise<string | null>;
   /** The tasks on a pull request, whose agents hear what people write there. Absent: those of the issue hear it. */
-  readonly followUps?: (pull: number) => readonly Round[];
+  readonly followUps?: (pull: number) => readonly IssueRound[];
   /** Passes the comment on to the agent that works now. If none does, the words start other work later. */
-  say(trigger: Trigger): Promise<void>;
+  say(trigger: TriggerEvent): Promise<void>;
   /** Cancels the issue's open task. */
-  stop(trigger: Trigger): Promise<void>;
+  stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolved(issue: number): Promise<boolean>;
   /** Whether the pull request was open at this time. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
   /** Replies to the trigger's comment, but only once. */
-  answer(trigger: Trigger, text: string): Promise<void>;
+  answer(trigger: TriggerEvent, text: string): Promise<void>;
   /** Shows the person on GitHub whether the trigger was accepted. Never throws. */
-  react(trigger: Trigger, isAccepted: boolean): Promise<void>;
+  react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
   /** Tells the owner of the mesh. */
-  tell(trigger: Trigger, refusal: string | null): void;
+  tell(trigger: TriggerEvent, refusal: string | null): void;
 }
 
 /**
@@ -60,14 +60,14 @@ export interface Desk {
  */
 export async function handleEvents(events: readonly IssueEvent[], desk: Desk): Promise<boolean> {
   const watch = { ...desk.watch, since: relevantSince(desk.watch, desk.now()) };
-  const answerFor = (trigger: Trigger): string | null => answerTo(trigger, desk.rounds(trigger.issue), desk.now());
-  const isOpen = (trigger: Trigger): boolean =>
+  const answerFor = (trigger: TriggerEvent): string | null => answerTo(trigger, desk.rounds(trigger.issue), desk.now());
+  const isOpen = (trigger: TriggerEvent): boolean =>
     isUnhandled(trigger, desk.rounds(trigger.issue)) || answerFor(trigger) !== null;
   const triggers = events
     .flatMap((event) => triggerIn(event, watch, desk.isSpecialty) ?? [])
     .map((trigger) => asAnswer(trigger, desk.rounds(trigger.issue)));
   const issues = new Set(triggers.filter(isOpen).map(({ issue }) => issue));
-  const allowed: Trigger[] = [];
+  const allowed: TriggerEvent[] = [];
   // Include triggers that were handled before. For example, putting a label back cancels its removal.
   const relevant = triggers.filter(({ issue }) => issues.has(issue));
   const isChecked = await all(relevant, async (trigger) => {
@@ -102,7 +102,7 @@ export async function handleEvents(events: readonly IssueEvent[], desk: Desk): P
   return isDone && isAnswered && isSeen;
 }
 
-async function carryOut(desk: Desk, trigger: Trigger): Promise<void> {
+async function carryOut(desk: Desk, trigger: TriggerEvent): Promise<void> {
   // Another event may have started a task in the meantime.
   if (!isUnhandled(trigger, desk.rounds(trigger.issue))) return;
   const mustWait = (): boolean => trigger.type === 'start' && desk.isFull();
@@ -116,7 +116,7 @@ async function carryOut(desk: Desk, trigger: Trigger): Promise<void> {
 }
 
 /** Starts or stops the work. Returns why that is not possible, or null. */
-async function act(desk: Desk, trigger: Trigger): Promise<string | null> {
+async function act(desk: Desk, trigger: TriggerEvent): Promise<string | null> {
   if (trigger.type === 'stop') {
     await desk.stop(trigger);
     return null;
@@ -130,14 +130,14 @@ async function act(desk: Desk, trigger: Trigger): Promise<string | null> {
  * Whether the trigger only asks to continue the work on an open pull request. It must not start a new task, which would
  * open another pull request.
  */
-async function endsStop({ history, rounds, wasOpen }: Desk, { issue, at, isPlain }: Trigger): Promise<boolean> {
+async function endsStop({ history, rounds, wasOpen }: Desk, { issue, at, isPlain }: TriggerEvent): Promise<boolean> {
   const stoppedAt = history.stoppedAt(issue, at);
   if (!isPlain || stoppedAt === null) return false;
   const pull = pullStoppedAt(stoppedAt, rounds(issue));
   return pull !== null && wasOpen(pull, at);
 }
 
-async function refuse(desk: Desk, trigger: Trigger, refusal: string): Promise<void> {
+async function refuse(desk: Desk, trigger: TriggerEvent, refusal: string): Promise<void> {
   desk.tell(trigger, refusal);
   await desk.react(trigger, false);
 }

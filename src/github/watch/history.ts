@@ -1,8 +1,8 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
-import type { Trigger } from './triggers.ts';
+import type { TriggerEvent } from './triggers.ts';
 
-type Past = Pick<Trigger, 'type' | 'at'>;
+type Past = Pick<TriggerEvent, 'type' | 'at'>;
 
 const issuesKept = 5_000;
 
@@ -10,12 +10,12 @@ const issuesKept = 5_000;
  * What people with write access have asked for on each issue. It is not stored: GitHub keeps the events, and a PC that
  * begins to poll reads them again.
  */
-export class History {
+export class TriggerHistory {
   /** By issue, oldest first. */
   readonly #asked = new Map<number, readonly Past[]>();
 
   /** Adding a trigger again changes nothing. */
-  add({ issue, type, at }: Pick<Trigger, 'issue' | 'type' | 'at'>): void {
+  add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>): void {
     const asked = this.#asked.get(issue) ?? [];
     if (asked.some((one) => one.at === at && one.type === type)) return;
     const all = [...asked, { type, at }].sort((a, b) => a.at - b.at);

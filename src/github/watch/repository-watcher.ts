@@ -14,12 +14,12 @@ import { withFormerName } from '../former-name.ts';
 import { isOwnComment } from '../text/replies.ts';
 import { mayWrite } from '../who-may-start.ts';
 import type { WatchClient } from './client.ts';
-import { type Comment, fromComment, fromListedEvent, type IssueEvent, type ListedEvent } from './events.ts';
+import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type WatchedComment } from './events.ts';
 import { Feed } from './feed.ts';
 import { type Desk, handleEvents } from './handle.ts';
-import { History } from './history.ts';
+import { TriggerHistory } from './history.ts';
 import { type PeerLine, peerLineIn } from './peer-lines.ts';
-import { type Round, relevantSince, type Trigger, triggerIn } from './triggers.ts';
+import { type IssueRound, relevantSince, type TriggerEvent, triggerIn } from './triggers.ts';
 
 /** How long to remember a person's access. */
 const permissionMs = 5 * 60_000;
@@ -29,7 +29,7 @@ const mostRefusals = 20;
 export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
 
 /** What watching needs from the mesh. */
-export interface Mesh extends PullMesh {
+export interface WatcherMesh extends PullMesh {
   /** `isLeft`: a part of the mesh that cannot be reached polls the repository, and takes its issues. */
   watches(): readonly {
     readonly key: WatchKey;
@@ -39,22 +39,22 @@ export interface Mesh extends PullMesh {
   }[];
   /** Says which watched repositories this PC can poll now. */
   notePolls(keys: readonly WatchKey[]): Promise<void>;
-  rounds(key: TaskKey): readonly Round[];
+  rounds(key: TaskKey): readonly IssueRound[];
   /** The issues of a repository that the mesh works on now. */
   openIssues(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;
   /** Submits the issue. Returns why that is not possible, or null. @throws ForgeError */
-  start(repository: WatchedRepository, trigger: Trigger): Promise<string | null>;
+  start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null>;
   /** Passes a comment on to the agents that work on tasks whose key starts like this. */
-  say(keyStart: string, trigger: Trigger): Promise<void>;
+  say(keyStart: string, trigger: TriggerEvent): Promise<void>;
   /** Cancels the open tasks of the key. */
-  stop(key: TaskKey, trigger: Trigger): Promise<void>;
+  stop(key: TaskKey, trigger: TriggerEvent): Promise<void>;
 }
 
 /** An event that was not allowed to start or stop work. */
-export interface Refusal {
+export interface RejectedTrigger {
   readonly issue: number;
-  readonly event: Exclude<Trigger['event'], 'closed'>;
+  readonly event: Exclude<TriggerEvent['event'], 'closed'>;
   /** Null for a deleted account. */
   readonly by: string | null;
   readonly at: WallMs;
@@ -62,29 +62,29 @@ export interface Refusal {
 }
 
 /** `refusal` is null if the trigger was accepted. */
-export type Tell = (repository: RepositoryName, trigger: Trigger, refusal: string | null) => void;
+export type Tell = (repository: RepositoryName, trigger: TriggerEvent, refusal: string | null) => void;
 
 /** Reads the events of one repository, and starts and stops work as they ask for. */
 export class RepositoryWatcher {
   readonly #client: WatchClient;
-  readonly #mesh: Mesh;
+  readonly #mesh: WatcherMesh;
   readonly #now: () => WallMs;
   readonly #tell: Tell;
   readonly #permissions = new Map<string, { readonly permission: Permission; readonly until: number }>();
   readonly #follower: Follower;
-  readonly #history = new History();
+  readonly #history = new TriggerHistory();
   readonly #blocked: BlockedIssues;
   readonly #pulls: AskedPulls;
-  #refusals: readonly Refusal[] = [];
+  #refusals: readonly RejectedTrigger[] = [];
   /** The issues that could not start because too many tasks are open, and everything that has happened to them since. */
   #postponed: readonly IssueEvent[] = [];
   readonly #waiting = new Set<number>();
   readonly #events: Feed<ListedEvent>;
-  readonly #comments: Feed<Comment>;
+  readonly #comments: Feed<WatchedComment>;
   watch: Watch;
   lastLookAt: WallMs | null = null;
 
-  constructor(watch: Watch, client: WatchClient, wholeMesh: Mesh, now: () => WallMs, tell: Tell) {
+  constructor(watch: Watch, client: WatchClient, wholeMesh: WatcherMesh, now: () => WallMs, tell: Tell) {
     const mesh = watch.formerly === undefined ? wholeMesh : withFormerName(wholeMesh, watch.formerly);
     this.watch = watch;
     this.#client = client;
@@ -125,7 +125,7 @@ export class RepositoryWatcher {
   }
 
   /** The latest first. */
-  get refusals(): readonly Refusal[] {
+  get refusals(): readonly RejectedTrigger[] {
     return this.#refusals;
   }
 
@@ -276,7 +276,7 @@ export class RepositoryWatcher {
   }
 
   /** If the issue is locked, or the token may not write, nobody gets an answer. */
-  async #answer(trigger: Trigger, text: string): Promise<void> {
+  async #answer(trigger: TriggerEvent, text: string): Promise<void> {
     try {
       await this.#client.answer(this.watch, trigger, text);
     } catch (error) {
@@ -285,7 +285,7 @@ export class RepositoryWatcher {
   }
 
   /** A reaction is a courtesy: the issue may be locked, or the token may not write. */
-  async #react(trigger: Trigger, isAccepted: boolean): Promise<void> {
+  async #react(trigger: TriggerEvent, isAccepted: boolean): Promise<void> {
     try {
       await this.#client.react(this.watch, trigger, isAccepted ? 'eyes' : 'confused');
     } catch (error) {
@@ -293,9 +293,9 @@ export class RepositoryWatcher {
     }
   }
 
-  #note(trigger: Trigger, reason: string | null): void {
+  #note(trigger: TriggerEvent, reason: string | null): void {
     const { issue, event, at } = trigger;
-    const isSame = (one: Refusal): boolean => one.issue === issue && one.event === event && one.at === at;
+    const isSame = (one: RejectedTrigger): boolean => one.issue === issue && one.event === event && one.at === at;
     if (reason !== null && event !== 'closed') {
       if (this.#refusals.some(isSame)) return;
       const refusal = { issue, event, by: trigger.by?.login ?? null, at, reason };

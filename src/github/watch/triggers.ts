@@ -6,7 +6,7 @@ import type { Account, IssueEvent } from './events.ts';
 import { peerLineIn } from './peer-lines.ts';
 
 /** An event that asks to start or stop work on an issue. Whoever did it may not be allowed to. */
-export interface Trigger {
+export interface TriggerEvent {
   readonly type: 'start' | 'stop';
   readonly issue: number;
   readonly event: 'label' | 'comment' | 'closed';
@@ -34,7 +34,11 @@ export const memoryMs = 14 * 24 * 3_600_000;
 export const relevantSince = ({ since }: Watch, now: WallMs): WallMs => wallMs(Math.max(since, now - memoryMs));
 
 /** Reads an event. Null if it asks for nothing. */
-export function triggerIn(event: IssueEvent, watch: Watch, isSpecialty: (name: string) => boolean): Trigger | null {
+export function triggerIn(
+  event: IssueEvent,
+  watch: Watch,
+  isSpecialty: (name: string) => boolean,
+): TriggerEvent | null {
   const { issue, by, at } = event;
   const common = { issue, by, at };
   if (at < watch.since) return null;
@@ -53,7 +57,7 @@ export function triggerIn(event: IssueEvent, watch: Watch, isSpecialty: (name: s
 }
 
 /** A task of the issue. */
-export interface Round {
+export interface IssueRound {
   /** When somebody asked for it. */
   readonly askedAt: WallMs;
   /** Null while it is open. */
@@ -72,10 +76,10 @@ export interface Round {
   readonly dismissedAt?: WallMs;
 }
 
-export const hasEndedBefore = (at: WallMs, { endedAt }: Round): boolean => endedAt !== null && endedAt < at;
+export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
 
 /** Whatever follows a question answers it, even a single word. */
-export function asAnswer(trigger: Trigger, rounds: readonly Round[]): Trigger {
+export function asAnswer(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
   const earlier = rounds.filter((round) => hasEndedBefore(trigger.at, round));
   const last = earlier.toSorted((a, b) => a.askedAt - b.askedAt).at(-1);
   return last?.hasAsked === true && trigger.type === 'start' ? { ...trigger, isVague: false } : trigger;
@@ -87,16 +91,19 @@ export function asAnswer(trigger: Trigger, rounds: readonly Round[]): Trigger {
  * request of an earlier round, and nobody has to look at its failure any more; repeating that does no harm. What is vague
  * changes nothing.
  */
-export function isUnhandled({ type, at, isVague }: Trigger, rounds: readonly Round[]): boolean {
+export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
   if (isVague) return false;
   if (type === 'start') return rounds.every((round) => round.isBlocked === true || hasEndedBefore(at, round));
-  const canStop = ({ endedAt, pull, needsPerson }: Round): boolean =>
+  const canStop = ({ endedAt, pull, needsPerson }: IssueRound): boolean =>
     endedAt === null || pull !== null || needsPerson === true;
   return rounds.some((round) => canStop(round) && round.askedAt < at);
 }
 
 /** Whether the comment says more about work that was under way. It is answered on the pull request of that work. */
-export const isDuringWork = ({ type, event, at, isPlain, isVague }: Trigger, rounds: readonly Round[]): boolean =>
+export const isDuringWork = (
+  { type, event, at, isPlain, isVague }: TriggerEvent,
+  rounds: readonly IssueRound[],
+): boolean =>
   type === 'start' &&
   event === 'comment' &&
   !isPlain &&
@@ -104,16 +111,16 @@ export const isDuringWork = ({ type, event, at, isPlain, isVague }: Trigger, rou
   rounds.some(({ askedAt, endedAt }) => askedAt < at && (endedAt === null || at <= endedAt));
 
 /** The newest pull request that a stop at this time applied to. Null if there was none, or if it cancelled a task. */
-export function pullStoppedAt(at: WallMs, rounds: readonly Round[]): number | null {
-  const isOver = ({ askedAt, endedAt, pull }: Round): boolean =>
+export function pullStoppedAt(at: WallMs, rounds: readonly IssueRound[]): number | null {
+  const isOver = ({ askedAt, endedAt, pull }: IssueRound): boolean =>
     pull === null ? endedAt !== null && endedAt < at : askedAt < at;
   const pulls = rounds.flatMap(({ pull }) => pull ?? []);
   return pulls.length > 0 && rounds.every(isOver) ? Math.max(...pulls) : null;
 }
 
 /** The last trigger of each issue, oldest first: a label that was removed again starts nothing. */
-export const latestOfEach = (triggers: readonly Trigger[]): readonly Trigger[] => {
-  const latest = new Map<number, Trigger>();
+export const latestOfEach = (triggers: readonly TriggerEvent[]): readonly TriggerEvent[] => {
+  const latest = new Map<number, TriggerEvent>();
   for (const trigger of triggers.toSorted((a, b) => a.at - b.at)) latest.set(trigger.issue, trigger);
   return [...latest.values()].toSorted((a, b) => a.at - b.at);
 };

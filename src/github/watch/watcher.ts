@@ -5,7 +5,7 @@ import { ForgeError } from '../api/errors.ts';
 import type { RateLimit } from '../api/quota.ts';
 import type { WatchClient } from './client.ts';
 import type { Delivery } from './events.ts';
-import { type Mesh, type Refusal, RepositoryWatcher, type Tell } from './repository-watcher.ts';
+import { type RejectedTrigger, RepositoryWatcher, type Tell, type WatcherMesh } from './repository-watcher.ts';
 
 export const pollMs = 30_000;
 const longestPauseMs = 5 * 60_000;
@@ -23,7 +23,7 @@ export interface Clock {
 export interface WatcherOptions {
   /** Null: this PC has no GitHub login, so it cannot watch anything. */
   readonly client: WatchClient | null;
-  readonly mesh: Mesh;
+  readonly mesh: WatcherMesh;
   readonly clock: Clock;
   readonly tell: Tell;
   /**
@@ -39,7 +39,7 @@ export interface PollStatus {
   readonly lastLookAt: WallMs | null;
   /** Why this PC cannot poll it now. */
   readonly problem: string | null;
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly RejectedTrigger[];
   /** Why pull requests are not merged automatically, although a person wants that. */
   readonly mergeProblem: string | null;
 }
@@ -125,7 +125,7 @@ export class Watcher {
    * repository.
    */
   async deliver({ event, id, ...name }: Delivery): Promise<boolean> {
-    const isAbout = ({ key, watch }: ReturnType<Mesh['watches']>[number]): boolean =>
+    const isAbout = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
       watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
     const found = this.#options.mesh.watches().find(isAbout);
     if (found === undefined || found.isLeft) return false;

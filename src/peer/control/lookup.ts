@@ -12,7 +12,7 @@ export type FoundTask =
   | { readonly type: 'found'; readonly view: TaskView }
   | { readonly type: 'pruned'; readonly tombstone: Tombstone };
 
-export type Found =
+export type LookupResult =
   | FoundTask
   | { readonly type: 'none' }
   | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
@@ -25,13 +25,13 @@ const maxCandidates = 10;
  * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id, or the beginning of its
  * id. The newest round wins over earlier ones.
  */
-export const findTask = (view: Tasks, text: string): Found => find(view, text, [openers]);
+export const findTask = (view: Tasks, text: string): LookupResult => find(view, text, [openers]);
 
 /**
  * The same for a retry, but a pull request means its newest follow-up that failed. To start the whole issue again would
  * open another pull request.
  */
-export const findTaskToRetry = (view: Tasks, text: string): Found =>
+export const findTaskToRetry = (view: Tasks, text: string): LookupResult =>
   find(view, text, [
     followUps(({ phase }) => phase.name === 'failed'),
     followUps((state) => !isTerminal(state)),
@@ -39,14 +39,14 @@ export const findTaskToRetry = (view: Tasks, text: string): Found =>
   ]);
 
 /** The same for a cancel, but a pull request means the follow-up that is open. The task that opened it has ended. */
-export const findTaskToCancel = (view: Tasks, text: string): Found =>
+export const findTaskToCancel = (view: Tasks, text: string): LookupResult =>
   find(view, text, [followUps((state) => !isTerminal(state)), openers]);
 
 /** Finds tasks by the number of a pull request. */
 type PullFinder = (view: Tasks, asked: Asked) => readonly TaskId[];
 
 /** `onPull`: what a pull request means. The first of them that finds a task decides. */
-function find(view: Tasks, text: string, onPull: readonly PullFinder[]): Found {
+function find(view: Tasks, text: string, onPull: readonly PullFinder[]): LookupResult {
   const asked = askedIn(text);
   // GitHub numbers issues and pull requests of a repository together, but another repository may use the same number.
   const numbered =

@@ -10,12 +10,12 @@ import { ControlError } from './errors.ts';
 
 export interface ControlServer {
   /** Answers a request that did not come over the socket. */
-  readonly fetch: Fetch;
+  readonly fetch: RequestHandler;
   /** Closes every connection and removes the socket. */
   close(): Promise<void>;
 }
 
-export type Fetch = (request: Request) => Response | Promise<Response>;
+export type RequestHandler = (request: Request) => Response | Promise<Response>;
 
 /** How often to check that the socket is still there. Programs that clean up temporary folders remove sockets too. */
 const checkEveryMs = 5_000;

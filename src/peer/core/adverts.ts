@@ -1,6 +1,6 @@
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { PeerId, WallMs } from '../../protocol/values/ids.ts';
-import type { Membership, Status } from './mesh/membership.ts';
+import type { AdvertStatus, Membership } from './mesh/membership.ts';
 import type { Step } from './step/step.ts';
 import type { Pollers } from './watches/pollers.ts';
 import type { Bidder } from './worker/bidder.ts';
@@ -21,7 +21,7 @@ export class Adverts {
   readonly #bidder: Bidder;
   readonly #funds: Funds;
   readonly #pollers: Pollers;
-  #advertised: Status | null = null;
+  #advertised: AdvertStatus | null = null;
   /** The name that new neighbours hear in a greeting, or that all have been told since. */
   #toldName: string;
   /** How many intervals have passed since the status last changed. */
@@ -79,7 +79,7 @@ export class Adverts {
     this.#membership.advertise(status, isUrgent, step);
   }
 
-  status(now: WallMs): Status {
+  status(now: WallMs): AdvertStatus {
     const { running } = this.#worker;
     const { name, circle } = this.#membership;
     const { polls } = this.#pollers;
@@ -95,14 +95,14 @@ export class Adverts {
   }
 }
 
-const isEqual = (a: Status, b: Status | null): boolean => JSON.stringify(a) === JSON.stringify(b);
+const isEqual = (a: AdvertStatus, b: AdvertStatus | null): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /** Sent at once, as is a new name: a peer at its usage limit is about to offer its tasks to others. */
-const isUrgent = (a: Status, b: Status | null): boolean =>
+const isUrgent = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null && a.account?.limit?.until !== b.account?.limit?.until;
 
 /** Ignores spending, which changes with every model call: it goes out with the next advert. */
-const isSameStatus = (a: Status, b: Status | null): boolean =>
+const isSameStatus = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null &&
   a.name === b.name &&
   a.running === b.running &&

@@ -1,6 +1,6 @@
 /** In a file of their own, because the command line loads the schema of `config.json` only when a command needs it. */
 export const Executors = ['auto', 'claude-code', 'anthropic', 'codex', 'command', 'acp'] as const;
-export type Executor = (typeof Executors)[number];
+export type ExecutorSetting = (typeof Executors)[number];
 /** Those of which a PC can have several. */
 export const NamedExecutors = Executors.filter((one) => one !== 'auto');
 export const SandboxModes = ['auto', 'require', 'off'] as const;

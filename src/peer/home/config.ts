@@ -10,7 +10,7 @@ import { withoutLiberties } from './config-liberties.ts';
 import { configTrouble, ignoredText } from './config-words.ts';
 import { textIfThere } from './files.ts';
 import type { Home } from './home.ts';
-import { type Issue, type JsonFile, lineIn, parseJsonFile } from './json-file.ts';
+import { type JsonFile, lineIn, parseJsonFile, type SchemaIssue } from './json-file.ts';
 import { nearest } from './nearest.ts';
 
 /** `host`, `*.host`, or an address, each with or without `:port`. */
@@ -257,7 +257,7 @@ const isUnknown = (name: string): boolean => !settings.includes(name);
 const isTypo = (name: string): boolean => name !== 'comment' && nearest(name, settings) !== null;
 
 /** A newer version may know more settings. What resembles a known one is a typo, and might be a limit on costs. */
-function typos(value: unknown): readonly Issue[] {
+function typos(value: unknown): readonly SchemaIssue[] {
   const keys = Object.keys(Object(value)).filter((name) => isUnknown(name) && isTypo(name));
   return keys.length === 0 ? [] : [{ code: 'unrecognized_keys', keys, path: [], message: 'a typo' }];
 }

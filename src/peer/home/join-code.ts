@@ -7,7 +7,7 @@ import { nameSchema } from '../../protocol/values/schemas.ts';
 import { HomeError } from './errors.ts';
 
 /** What a PC of a mesh knows of it. The keys are secret, the name is for people. */
-export interface Mesh {
+export interface MeshCredentials {
   readonly name: string;
   /** 32 bytes. */
   readonly key: Uint8Array;
@@ -36,11 +36,11 @@ const keyPayloadSchema = z.tuple([meshKeySchema, nameSchema, addressesSchema]);
  * `im1-` and base64url of: CBOR [key, name, addresses], checksum. It contains the key, so anyone who has it can join
  * until the key changes.
  */
-export const inviteCode = (mesh: Mesh, addresses: readonly string[] = mesh.addresses): string =>
+export const inviteCode = (mesh: MeshCredentials, addresses: readonly string[] = mesh.addresses): string =>
   codeOf('im1', [mesh.key, mesh.name, addresses.slice(0, maxAddresses)]);
 
 /** @throws HomeError `bad-join-code`. */
-export function meshIn(payload: Uint8Array): Mesh {
+export function meshIn(payload: Uint8Array): MeshCredentials {
   const parsed = keyPayloadSchema.safeParse(fromBytes(payload));
   if (!parsed.success) throw mistyped();
   const [key, name, addresses] = parsed.data;

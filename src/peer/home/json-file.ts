@@ -3,20 +3,20 @@ import { parseJson } from '../../base/parse-json.ts';
 import { placeText } from '../../base/typed/text-file.ts';
 import { HomeError, type HomeErrorCode } from './errors.ts';
 
-export type Issue = z.core.$ZodIssue;
+export type SchemaIssue = z.core.$ZodIssue;
 
 /** How to read one kind of file, and how to describe its errors. */
 export interface JsonFile<T> {
   readonly code: HomeErrorCode;
   readonly schema: z.ZodType<T>;
   /** Other mistakes than those that the schema finds. */
-  readonly more?: (value: unknown) => readonly Issue[];
+  readonly more?: (value: unknown) => readonly SchemaIssue[];
   /** How many mistakes to name. In a file that programs write, the first one says enough. */
   readonly most: number;
   /** Turns what people write into what the schema expects. */
   readonly tidy?: (raw: unknown) => unknown;
   /** Says what is wrong, and what is expected instead. `raw` is the file's content. */
-  readonly trouble: (issue: Issue, raw: unknown) => string;
+  readonly trouble: (issue: SchemaIssue, raw: unknown) => string;
   readonly fix: string;
 }
 
@@ -51,10 +51,10 @@ export async function parseJsonFile<T>(path: string, text: string, of: JsonFile<
   throw new HomeError(of.code, path, told, { cause: error });
 }
 
-const keysOf = (issue: Issue): readonly string[] => (issue.code === 'unrecognized_keys' ? issue.keys : []);
+const keysOf = (issue: SchemaIssue): readonly string[] => (issue.code === 'unrecognized_keys' ? issue.keys : []);
 
 /** Each unknown setting is a mistake of its own. */
-const eachKey = (issue: Issue): readonly Issue[] =>
+const eachKey = (issue: SchemaIssue): readonly SchemaIssue[] =>
   issue.code === 'unrecognized_keys' ? issue.keys.map((key) => ({ ...issue, keys: [key] })) : [issue];
 
 /** Of two settings with one name, `JSON.parse` silently takes the last. */

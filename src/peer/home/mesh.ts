@@ -9,7 +9,7 @@ import { nameSchema } from '../../protocol/values/schemas.ts';
 import { HomeError } from './errors.ts';
 import { createAtomically, readSecret, writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
-import { addressesSchema, type Mesh, maxAddresses } from './join-code.ts';
+import { addressesSchema, type MeshCredentials, maxAddresses } from './join-code.ts';
 import { type JsonFile, parseJsonFile } from './json-file.ts';
 import { defaultName } from './name.ts';
 
@@ -56,7 +56,10 @@ const meshFile: JsonFile<MeshFile> = {
  * under every key that the variable names.
  * @throws HomeError `bad-mesh-key`, `bad-mesh`, `not-a-member`.
  */
-export async function loadMesh(home: Home, env: Readonly<Record<string, string | undefined>>): Promise<Mesh | null> {
+export async function loadMesh(
+  home: Home,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<MeshCredentials | null> {
   const given = env.PEER_MESH_KEY ? parseKeyVariable(env.PEER_MESH_KEY) : null;
   const main = await readFile(home.mesh);
   const files = [...(main === null ? [] : [main]), ...(await otherFiles(home))];
@@ -71,7 +74,7 @@ export async function loadMesh(home: Home, env: Readonly<Record<string, string |
 }
 
 /** The entries that remove a PC which was not invited again. The last entry about a PC decides. */
-function removalsIn({ members = [] }: Mesh): readonly SignedMember[] {
+function removalsIn({ members = [] }: MeshCredentials): readonly SignedMember[] {
   const opened = members.flatMap((one) => openMember(one, () => true, wallMs(Date.now())) ?? []);
   const last = new Map(opened.map((one) => [one.body.peer, one]));
   return [...last.values()].flatMap(({ body, signed }) => (body.isMember ? [] : [signed]));
@@ -83,28 +86,31 @@ async function otherFiles({ folder }: Home): Promise<readonly MeshFile[]> {
   return (await Promise.all(names.toSorted().map((name) => readFile(join(folder, name))))).flatMap((one) => one ?? []);
 }
 
-const newMeshWith = (given: Uint8Array): Mesh => ({
+const newMeshWith = (given: Uint8Array): MeshCredentials => ({
   name: `mesh-${meshId(given).slice(0, 4)}`,
   key: given,
   addresses: [],
 });
 
-export const firstKeyOf = ({ firstKey, key }: Pick<Mesh, 'firstKey' | 'key'>): Uint8Array => firstKey ?? key;
+export const firstKeyOf = ({ firstKey, key }: Pick<MeshCredentials, 'firstKey' | 'key'>): Uint8Array => firstKey ?? key;
 
 /** A secret that marks the commits of this mesh. It does not reveal the key. */
-export const marksOf = (mesh: Mesh): string =>
+export const marksOf = (mesh: MeshCredentials): string =>
   createHmac('sha256', firstKeyOf(mesh)).update('issue-mesh commits\n').digest('hex');
 
-const isSame = (a: Mesh, b: Mesh): boolean => sameKey(firstKeyOf(a), firstKeyOf(b));
+const isSame = (a: MeshCredentials, b: MeshCredentials): boolean => sameKey(firstKeyOf(a), firstKeyOf(b));
 
 /** A mesh that nobody else is in. It is not saved. */
-export const newMesh = (name = defaultName()): Mesh => ({ name, key: randomBytes(32), addresses: [] });
+export const newMesh = (name = defaultName()): MeshCredentials => ({ name, key: randomBytes(32), addresses: [] });
 
 /**
  * Creates a new mesh with this PC as its first member.
  * @throws HomeError `mesh-exists`; `bad-mesh` for an invalid name.
  */
-export async function initMesh(home: Home, options: { readonly name?: string | undefined } = {}): Promise<Mesh> {
+export async function initMesh(
+  home: Home,
+  options: { readonly name?: string | undefined } = {},
+): Promise<MeshCredentials> {
   const name = nameSchema.safeParse(options.name ?? defaultName());
   if (!name.success) throw new HomeError('bad-mesh', 'name', 'a mesh name has 1 to 100 characters: choose another');
   const mesh = newMesh(name.data);
@@ -122,7 +128,10 @@ export async function initMesh(home: Home, options: { readonly name?: string | u
  * Joins this mesh. If this PC is already in it, only adds what is new.
  * @throws HomeError `other-mesh`.
  */
-export async function joinMesh(home: Home, invited: Mesh): Promise<{ readonly mesh: Mesh; readonly already: boolean }> {
+export async function joinMesh(
+  home: Home,
+  invited: MeshCredentials,
+): Promise<{ readonly mesh: MeshCredentials; readonly already: boolean }> {
   if (await createAtomically(home.mesh, textOf(invited))) return { mesh: invited, already: false };
   const file = await readFile(home.mesh);
   if (file === null) return joinMesh(home, invited);
@@ -144,7 +153,11 @@ export async function joinMesh(home: Home, invited: Mesh): Promise<{ readonly me
 }
 
 /** The mesh with another list of members, and perhaps another key. */
-export function withMembers(mesh: Mesh, { key, change }: MeshKey, members: readonly SignedMember[]): Mesh {
+export function withMembers(
+  mesh: MeshCredentials,
+  { key, change }: MeshKey,
+  members: readonly SignedMember[],
+): MeshCredentials {
   const formerKeys = keysOf(mesh).filter((one) => !sameKey(one, key));
   return { ...mesh, key, change, members, firstKey: firstKeyOf(mesh), formerKeys: formerKeys.slice(0, formerKeysKept) };
 }
@@ -153,14 +166,14 @@ export function withMembers(mesh: Mesh, { key, change }: MeshKey, members: reado
  * Leaves the file of another mesh alone, and writes one beside it: `PEER_MESH_KEY` may name a mesh for a while.
  * `removedBy`: this PC does not belong to it any more.
  */
-export async function keepMesh(home: Home, mesh: Mesh, removedBy?: string): Promise<void> {
+export async function keepMesh(home: Home, mesh: MeshCredentials, removedBy?: string): Promise<void> {
   const file = await readFile(home.mesh);
   const beside = join(home.folder, `mesh-${meshId(firstKeyOf(mesh))}.json`);
   await writeAtomically(file === null || isSame(meshOf(file), mesh) ? home.mesh : beside, textOf(mesh, removedBy));
 }
 
 /** The current key, then earlier ones. Every PC of the mesh knows the last one, however long it was away. */
-export function keysOf({ key, formerKeys = [], firstKey = key }: Mesh): readonly Uint8Array[] {
+export function keysOf({ key, formerKeys = [], firstKey = key }: MeshCredentials): readonly Uint8Array[] {
   return [...[key, ...formerKeys].filter((one) => !sameKey(one, firstKey)), firstKey];
 }
 
@@ -175,7 +188,7 @@ async function readFile(path: string): Promise<MeshFile | null> {
 
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'));
 
-function meshOf({ name, key, addresses, change, members, formerKeys, firstKey }: MeshFile): Mesh {
+function meshOf({ name, key, addresses, change, members, formerKeys, firstKey }: MeshFile): MeshCredentials {
   const plain = { name, key: Buffer.from(key, 'hex'), addresses };
   if (firstKey === undefined) return plain;
   return {
@@ -198,7 +211,7 @@ function parseKeyVariable(text: string): Uint8Array {
 }
 
 function textOf(
-  { name, key, addresses, firstKey, change, members = [], formerKeys = [] }: Mesh,
+  { name, key, addresses, firstKey, change, members = [], formerKeys = [] }: MeshCredentials,
   removedBy?: string,
 ): string {
   const text = (bytes: Uint8Array, encoding: 'hex' | 'base64'): string => Buffer.from(bytes).toString(encoding);

@@ -1,8 +1,8 @@
-import type { Hello, Run } from '../../protocol/mesh/hello.ts';
+import type { Hello, ProcessInstance } from '../../protocol/mesh/hello.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { socketAddress } from './address.ts';
-import type { Obstacle } from './obstacles.ts';
+import type { ConnectionObstacle } from './obstacles.ts';
 
 /** A copy that runs takes the neighbour's link again and again. */
 const forgottenMs = 60_000;
@@ -30,7 +30,7 @@ export class CopyWatch {
    * on two connections at once, and still name the run before. Each neighbour does that once, so the second time counts.
    */
   readonly #named = new Map<PeerId, number>();
-  #found: { readonly run: Run; readonly at: number } | null = null;
+  #found: { readonly run: ProcessInstance; readonly at: number } | null = null;
 
   /** `startedAt`: when this process started. */
   constructor(startedAt: number, greetings: Greetings) {
@@ -60,7 +60,7 @@ export class CopyWatch {
   }
 
   /** Adds the copy to what the network has found, unless that contains it. */
-  added(found: readonly Obstacle[], now: number = performance.now()): readonly Obstacle[] {
+  added(found: readonly ConnectionObstacle[], now: number = performance.now()): readonly ConnectionObstacle[] {
     const copy = this.#found;
     if (copy === null || now - copy.at >= forgottenMs) return found;
     if (found.some(({ type }) => type === 'copied-identity')) return found;

@@ -6,7 +6,7 @@ import type { Dialer } from './dialing/dialer.ts';
 import { takesConnection } from './dialing/probe.ts';
 import { type Heard, LanDiscovery, type LanDiscoveryOptions } from './discovery/mdns.ts';
 import type { Interfaces } from './discovery/multicast.ts';
-import { type Obstacle, Obstacles } from './obstacles.ts';
+import { type ConnectionObstacle, Obstacles } from './obstacles.ts';
 import type { Neighbour } from './streams/neighbour.ts';
 
 export interface LanHost extends Omit<LanDiscoveryOptions, 'onPeer' | 'onCopy' | 'onOtherMesh'> {
@@ -40,7 +40,7 @@ export class Lan {
     this.discovery.stop();
   }
 
-  obstacles(): readonly Obstacle[] {
+  obstacles(): readonly ConnectionObstacle[] {
     this.obstaclesFound.forget((peer) => this.isMet(peer));
     this.noteCompany();
     const found = this.obstaclesFound.list(!this.hasMetOthers);

@@ -17,7 +17,7 @@ import {
   routeOf,
 } from './dialing/connections.ts';
 import { Dialer } from './dialing/dialer.ts';
-import { type Lookup, systemLookup } from './dialing/names.ts';
+import { type ResolveName, systemLookup } from './dialing/names.ts';
 import { OpenPorts } from './dialing/open-ports.ts';
 import { addressesOf, OwnEnds } from './dialing/own-ends.ts';
 import { type Admission, openToAll } from './door/admission.ts';
@@ -29,7 +29,7 @@ import { limitGossip } from './gossip.ts';
 import { Lan } from './lan.ts';
 import { type Network, type NetworkHandler, type Topic, Topics } from './network.ts';
 import { createNode, type Node, topicName, topicOf } from './node.ts';
-import type { Obstacle } from './obstacles.ts';
+import type { ConnectionObstacle } from './obstacles.ts';
 import { defaultPort, isFree, lastPort } from './ports.ts';
 import { Neighbour, type NeighbourHost, type Route } from './streams/neighbour.ts';
 import { get, put, serveTransfer, transferProtocol } from './streams/transfer.ts';
@@ -61,7 +61,7 @@ export interface Libp2pNetworkOptions {
   readonly mdns?: boolean | readonly string[];
   /** How long a lost neighbour has to come back before `onDown`. */
   readonly graceMs?: number;
-  readonly lookup?: Lookup;
+  readonly lookup?: ResolveName;
   readonly log?: NetworkLog;
 }
 
@@ -176,7 +176,7 @@ class Libp2pNetwork implements Network {
     return loopbackLast(own).map((address) => `${address}/p2p/${this.self}`);
   }
 
-  obstacles(): readonly Obstacle[] {
+  obstacles(): readonly ConnectionObstacle[] {
     const heard = this.running?.lan?.obstacles() ?? [];
     if (this.upCount() > 0) return heard;
     return [...heard, ...this.dialer.unanswered().map((address) => ({ type: 'no-answer', address }) as const)];

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { Admission } from './door/admission.ts';
-import type { Obstacle } from './obstacles.ts';
+import type { ConnectionObstacle } from './obstacles.ts';
 
 /**
  * What a peer needs from a network: direct frames to neighbours, and gossip to all. Delivery is best effort. Frames to
@@ -37,7 +37,7 @@ export interface Network {
   /** Lets one PC that has this secret come to the door. */
   invite(secret: Uint8Array, forMs: number): void;
   /** Why this peer cannot connect to others that it knows of. Empty if nothing is wrong. */
-  obstacles(): readonly Obstacle[];
+  obstacles(): readonly ConnectionObstacle[];
   /** Bytes since the start, for `status`, metrics and benchmarks. */
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };
   stop(): Promise<void>;

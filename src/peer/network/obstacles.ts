@@ -4,7 +4,7 @@ import { socketAddress } from './address.ts';
 import type { Heard } from './discovery/mdns.ts';
 
 /** Why this peer cannot connect to another one that it has heard, as far as it can tell. */
-export type Obstacle =
+export type ConnectionObstacle =
   /** Its announcements arrive, but no connection is accepted. A firewall or VPN on either PC can be the cause. */
   | { readonly type: 'takes-no-connection'; readonly name: string; readonly host: string; readonly port: number }
   /** It answers, but nothing larger than a handshake gets through. */
@@ -48,7 +48,7 @@ interface Sighting {
 /** An obstacle that is known without a test. */
 interface Told {
   readonly heardAt: number;
-  readonly obstacle: Obstacle;
+  readonly obstacle: ConnectionObstacle;
 }
 
 /** Records which peers are heard but not connected, and why. All times are in ms on the same clock. */
@@ -111,13 +111,13 @@ export class Obstacles {
   }
 
   /** Other meshes matter only to a peer that may be in the wrong one. */
-  list(withMeshes: boolean): readonly Obstacle[] {
+  list(withMeshes: boolean): readonly ConnectionObstacle[] {
     const told = [...this.copies.values(), ...(withMeshes ? this.meshes.values() : [])];
     return [...told.map(({ obstacle }) => obstacle), ...[...this.unmet.values()].flatMap(obstacleOf)];
   }
 }
 
-function obstacleOf({ hindrance, name, host, port }: Sighting): readonly Obstacle[] {
+function obstacleOf({ hindrance, name, host, port }: Sighting): readonly ConnectionObstacle[] {
   if (hindrance === null) return [];
   return [
     hindrance === 'takes-no-connection' ? { type: hindrance, name, host, port } : { type: hindrance, name, host },

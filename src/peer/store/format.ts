@@ -41,7 +41,7 @@ function isBeyondFirst(value: unknown): boolean {
   return Object.values(value).some(isBeyondFirst);
 }
 
-export type Operation =
+export type BatchOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string };
 
@@ -82,7 +82,7 @@ const envelopeSchema = z.object({ v: z.int().positive(), data: z.unknown() });
 const taskKinds = ['task', 'knowledge', 'submission'] as const;
 
 /** The changes that a batch makes on disk. An elector often votes twice in one, and only its last vote counts. */
-export function changesOf(records: readonly DurableRecord[]): readonly Operation[] {
+export function changesOf(records: readonly DurableRecord[]): readonly BatchOperation[] {
   const last = new Map<string, DurableRecord>();
   for (const record of records) if (record.kind === 'register') last.set(registerKey(record), record);
   const isReplaced = (record: DurableRecord): boolean =>
@@ -91,7 +91,7 @@ export function changesOf(records: readonly DurableRecord[]): readonly Operation
 }
 
 /** The changes that one record makes on disk. */
-export function operationsOf(record: DurableRecord): readonly Operation[] {
+export function operationsOf(record: DurableRecord): readonly BatchOperation[] {
   switch (record.kind) {
     case 'task':
       return [put(taskKey(record.task), signedRecordSchema, record.record)];
@@ -139,10 +139,10 @@ export const registerKey = ({ task, register }: Stored['registers'][number]): st
 const generationKey = (task: TaskId, generation: GenerationId = originId): string =>
   generation === originId ? `register!${task}` : `register!${task}.${generation}`;
 
-export const countsOperation = (counts: Counts): Operation => put(countsKey, countsSchema, counts);
+export const countsOperation = (counts: Counts): BatchOperation => put(countsKey, countsSchema, counts);
 
 /** Keeps the record for inspection, under a key that is never read. */
-export const setAside = (key: string, value: Uint8Array | undefined): readonly Operation[] =>
+export const setAside = (key: string, value: Uint8Array | undefined): readonly BatchOperation[] =>
   value === undefined
     ? []
     : [
@@ -151,7 +151,7 @@ export const setAside = (key: string, value: Uint8Array | undefined): readonly O
       ];
 
 /** Also checked before writing: a vote that could not be read back would cost the peer its identity. */
-function put(key: string, schema: z.ZodType, data: unknown): Operation {
+function put(key: string, schema: z.ZodType, data: unknown): BatchOperation {
   const checked = schema.safeParse(data);
   if (!checked.success) throw new Error(`bug: ${key} is not fit to be stored: ${z.prettifyError(checked.error)}`);
   return { type: 'put', key, value: toBytes({ v: formatOf(data), data }) };

@@ -5,8 +5,8 @@ import { Level } from 'level';
 import { messageOf } from '../../base/exit.ts';
 import type { DurableRecord } from '../core/step/stored.ts';
 import { codeOf, diskFix, freeBytesIn, syncFolder, whyUnwritable } from '../home/files.ts';
-import { type Counts, changesOf, countsOperation, type Operation, readContents, setAside } from './format.ts';
-import { type Found, type Loss, type Store, StoreError } from './store.ts';
+import { type BatchOperation, type Counts, changesOf, countsOperation, readContents, setAside } from './format.ts';
+import { type Loss, type Store, type StoreContents, StoreError } from './store.ts';
 import { WriteCount } from './write-count.ts';
 
 /** A store in a LevelDB folder. format.ts describes its contents. */
@@ -27,7 +27,7 @@ const worthShrinkingBytes = 2 * 1024 * 1024;
 const buffers = { writeBufferSize: 1024 * 1024, cacheSize: 256 * 1024 };
 
 interface Waiting {
-  readonly operations: readonly Operation[];
+  readonly operations: readonly BatchOperation[];
   readonly resolve: () => void;
   readonly reject: (error: StoreError) => void;
 }
@@ -52,7 +52,7 @@ class LevelStore implements Store {
     this.#writeCount = new WriteCount(folder);
   }
 
-  async open(): Promise<Found> {
+  async open(): Promise<StoreContents> {
     const counted = await this.#writeCount.read();
     try {
       return await this.#read(counted);
@@ -98,7 +98,7 @@ class LevelStore implements Store {
     await this.#writeCount.close();
   }
 
-  async #read(counted: number | null): Promise<Found> {
+  async #read(counted: number | null): Promise<StoreContents> {
     // Not in the constructor, because a new Level opens itself and locks its folder at once.
     const options = { keyEncoding: 'utf8', valueEncoding: 'view', ...buffers } as const;
     const db = new Level<string, Uint8Array>(this.#folder, options) as Level<string, Uint8Array> & Database;
@@ -142,7 +142,7 @@ class LevelStore implements Store {
     this.#flushing = null;
   }
 
-  async #put(operations: readonly Operation[]): Promise<void> {
+  async #put(operations: readonly BatchOperation[]): Promise<void> {
     const db = this.#opened();
     this.#counts = { ...this.#counts, writes: this.#counts.writes + 1 };
     try {

@@ -16,7 +16,7 @@ export type Loss =
   | { readonly type: 'uncounted' }
   | { readonly type: 'unreadable-votes' };
 
-export interface Found {
+export interface StoreContents {
   readonly stored: Stored;
   readonly unreadable: readonly Unreadable[];
   readonly loss: Loss | null;
@@ -28,7 +28,7 @@ export interface Store {
    * Locks the folder for this process and reads it. Until `begin`, the next start finds the same loss.
    * @throws StoreError `locked` if another process uses it, `unreadable`, `newer-format`.
    */
-  open(): Promise<Found>;
+  open(): Promise<StoreContents>;
   /**
    * Counts this start and sets aside the records with these keys, in one durable step. They are kept but never read
    * again. Returns the start's incarnation. Must be called before any write.

@@ -1,7 +1,7 @@
 import type { Tree } from '../tree.ts';
 
 /** A shell command of the repository. */
-export interface Command {
+export interface ProjectCommand {
   /** The name that people know: `npm ci`. */
   readonly name: string;
   readonly line: string;
@@ -13,18 +13,18 @@ export interface Command {
   readonly substitute?: string;
 }
 
-export interface Install extends Command {
+export interface Install extends ProjectCommand {
   /** The folder that it fills, if that is in the project. */
   readonly result?: string;
   /** What people try next if it fails before any change, for example for an outdated lock file. */
-  readonly fallbacks?: readonly Command[];
+  readonly fallbacks?: readonly ProjectCommand[];
   /** Makes what depends on the sources again, after a result of an earlier commit was restored. */
-  readonly refresh?: Command;
+  readonly refresh?: ProjectCommand;
 }
 
-export interface Suite extends Command {
+export interface Suite extends ProjectCommand {
   /** Runs first. Suites with the same build share it. */
-  readonly build?: Command;
+  readonly build?: ProjectCommand;
   /** A shell command that runs after the tests and succeeds if there are none. `$code` is their exit code. */
   readonly noTests?: string;
 }
@@ -50,7 +50,7 @@ export interface Ecosystem {
 }
 
 /** A command that people know by its line, and whose first word is its program. */
-export const command = ({ folder }: Pick<Tree, 'folder'>, name: string, line = name): Command => ({
+export const command = ({ folder }: Pick<Tree, 'folder'>, name: string, line = name): ProjectCommand => ({
   name,
   line,
   folder,

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { type Command, command, type Ecosystem, type Install, type Suite } from './ecosystem.ts';
+import { command, type Ecosystem, type Install, type ProjectCommand, type Suite } from './ecosystem.ts';
 import { generatingScripts, needsBuild } from './node-build.ts';
 import { dependenciesOf, memberFolders, type Package, packageIn, touchedMembers } from './node-package.ts';
 
@@ -73,7 +73,7 @@ async function installOf(root: Package): Promise<Install | null> {
   };
 }
 
-const scriptsOf = ({ tree }: Package, manager: Manager, names: readonly string[]): Command | null =>
+const scriptsOf = ({ tree }: Package, manager: Manager, names: readonly string[]): ProjectCommand | null =>
   names.length === 0 ? null : command(tree, names.map((name) => `${manager} run ${name}`).join(' && '));
 
 /** `npm init` writes a script that always fails. */
@@ -116,7 +116,7 @@ const buildAll: Readonly<Record<Manager, string>> = {
   bun: "bun run --filter '*' build",
 };
 
-async function buildOf(one: Package, manager: Manager, members: readonly Package[]): Promise<Command | null> {
+async function buildOf(one: Package, manager: Manager, members: readonly Package[]): Promise<ProjectCommand | null> {
   const hasScript = ({ manifest }: Package): boolean => manifest.scripts.build !== undefined;
   const isNeeded = [one, ...members].some(hasScript) && (await needsBuild(one, members));
   if (isNeeded && !hasScript(one)) return command(one.tree, buildAll[manager]);

@@ -1,5 +1,5 @@
 import type { Tree } from '../tree.ts';
-import { type Command, command } from './ecosystem.ts';
+import { command, type ProjectCommand } from './ecosystem.ts';
 
 const names = ['GNUmakefile', 'makefile', 'Makefile'];
 
@@ -8,7 +8,7 @@ const hasTarget = (project: Tree, target: string): Promise<boolean> =>
   project.contains(names, new RegExp(`^(?:[\\w-]+ +)*${target}(?: +[\\w-]+)*[ \\t]*::?(?![:=])`, 'm'));
 
 /** `make test`, or `make check` as GNU projects call it. Null if there is neither. */
-export async function makeTest(project: Tree): Promise<Command | null> {
+export async function makeTest(project: Tree): Promise<ProjectCommand | null> {
   if (await hasTarget(project, 'test')) return command(project, 'make test');
   return (await hasTarget(project, 'check')) ? command(project, 'make check') : null;
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { quoted } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
-import { type Command, command, type Ecosystem, type Install, type Suite } from './ecosystem.ts';
+import { command, type Ecosystem, type Install, type ProjectCommand, type Suite } from './ecosystem.ts';
 import { makeTest } from './makefile.ts';
 
 const testFile = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
@@ -103,7 +103,7 @@ function pipInstall(
   itself: readonly string[],
   needsPytest: boolean,
 ): Install {
-  const pip = (name: string, all: readonly string[]): Command => {
+  const pip = (name: string, all: readonly string[]): ProjectCommand => {
     const byUv = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${all.join(' ')};`;
     const byPip = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${all.join(' ')};`;
     return command(
@@ -144,7 +144,7 @@ const withPython =
   'command -v python > /dev/null || { bin=$(mktemp -d); ln -s "$(command -v python3)" "$bin/python"; PATH="$bin:$PATH"; }';
 
 /** The project's own runner, if pytest is not. */
-async function ownRunner(project: Tree, tests: readonly string[]): Promise<Command | null> {
+async function ownRunner(project: Tree, tests: readonly string[]): Promise<ProjectCommand | null> {
   const [script] = project.matching(/^(?:tests\/)?runtests\.py$/);
   if (script !== undefined) return command(project, `python3 ${script}`);
   if (project.has('manage.py')) return command(project, 'python3 manage.py test');

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { quoted } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
-import { type Command, command, type Ecosystem } from './ecosystem.ts';
+import { command, type Ecosystem, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
 import { makeTest } from './makefile.ts';
 import { python } from './python.ts';
@@ -57,7 +57,7 @@ const go: Ecosystem = {
 };
 
 /** Prefers the project's wrapper script, which brings the right version of the tool. */
-const onJvm = (project: Tree, tool: string, wrapper: string, goal: string, options: string): Command =>
+const onJvm = (project: Tree, tool: string, wrapper: string, goal: string, options: string): ProjectCommand =>
   project.has(wrapper)
     ? { ...command(project, `./${wrapper} ${goal}`, `sh ./${wrapper} ${options} ${goal}`), program: 'java' }
     : command(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);

@@ -4,14 +4,14 @@ import { readdir } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { Obstacle } from '../../protocol/causes.ts';
 import type { Repository } from '../../protocol/record.ts';
-import type { Command, Install } from '../ecosystems/ecosystem.ts';
+import type { Install, ProjectCommand } from '../ecosystems/ecosystem.ts';
 import type { Project } from '../projects.ts';
 import type { Deadline, Failure, Shell } from '../shell/shell.ts';
 import { folderOf, type Tree } from '../tree.ts';
 import type { Fresh, WarmCache } from './warm-cache.ts';
 
 /** What a setup has done for one command. */
-export type SetupStep = { readonly command: Command } & (
+export type SetupStep = { readonly command: ProjectCommand } & (
   | { readonly type: 'ran' | 'restored' | 'lacks-program' }
   | { readonly type: 'failed'; readonly failure: Failure }
 );
@@ -30,9 +30,9 @@ export interface InstallerOptions {
   readonly shell: Shell;
   /** The tracked files without the change. */
   readonly baseline: Tree;
-  readonly canRun: (command: Command) => Promise<boolean>;
+  readonly canRun: (command: ProjectCommand) => Promise<boolean>;
   /** A person's command that replaces the usual installs. False: none runs before the agent. */
-  readonly custom: Command | false | null;
+  readonly custom: ProjectCommand | false | null;
 }
 
 /** The last install of a project. */
@@ -81,7 +81,7 @@ export class Installer {
 
   /** It may do anything, such as starting a server, so it always runs. Only the caches of its home are kept. */
   async #setUpCustom(
-    command: Command,
+    command: ProjectCommand,
     top: Tree,
     all: readonly Project[],
     warm: Warm | null,
@@ -101,7 +101,7 @@ export class Installer {
     return { type: 'ran', command };
   }
 
-  async #runCustom(command: Command, all: readonly Project[], deadline: Deadline): Promise<Failure | null> {
+  async #runCustom(command: ProjectCommand, all: readonly Project[], deadline: Deadline): Promise<Failure | null> {
     await this.#options.shell.clear();
     const failure = await this.#options.shell.run('install', command, deadline, true);
     // A failure of the first run is not the fault of a change. A later one must be repeated until it is fixed.

@@ -13,7 +13,7 @@ import { programIn } from '../../sandbox/processes/search-path.ts';
 import { suspend } from '../../sandbox/processes/still.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import { homeIn, noSandbox, type Places, type Sandbox } from '../../sandbox/sandbox.ts';
-import type { Command } from '../ecosystems/ecosystem.ts';
+import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { FailureCollector, type Failures } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
 import { Tail } from './tail.ts';
@@ -41,7 +41,7 @@ export interface Failure {
   readonly suspect: Obstacle | null;
 }
 
-export type ShellEvent = { readonly stage: Stage; readonly command: Command } & (
+export type ShellEvent = { readonly stage: Stage; readonly command: ProjectCommand } & (
   | { readonly type: 'started' }
   | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
   | {
@@ -101,13 +101,18 @@ export class Shell {
   }
 
   /** Returns null if the command succeeds. @throws the signal's reason. */
-  async run(stage: Stage, command: Command, deadline: Deadline, mayLeaveServers = false): Promise<Failure | null> {
+  async run(
+    stage: Stage,
+    command: ProjectCommand,
+    deadline: Deadline,
+    mayLeaveServers = false,
+  ): Promise<Failure | null> {
     // A sandbox has a /tmp of its own. The path must be short, because that of a socket may have only 103 bytes.
     if (!this.isConfined) this.#tmp ??= await mkdtemp(join(tmpdir(), 'peer-'));
     return this.withServers(() => this.#run(stage, command, deadline, mayLeaveServers));
   }
 
-  async #run(stage: Stage, command: Command, { limits: limitsNow, signal }: Deadline, mayLeaveServers: boolean) {
+  async #run(stage: Stage, command: ProjectCommand, { limits: limitsNow, signal }: Deadline, mayLeaveServers: boolean) {
     const { sandbox, places, markPrefix, onEvent } = this.#options;
     const [mark, limits, startedAt] = [`${markPrefix}${randomUUID()}`, limitsNow(), performance.now()];
     onEvent({ type: 'started', stage, command });
@@ -192,7 +197,7 @@ function howItFailed(exit: Exclude<LimitedExit, { type: 'interrupted' }>, limits
 
 /** Whether this PC has the command's program. Asks the shell, which has commands of its own. Runs no file of the clone. */
 export async function canRun(
-  { program, substitute, folder }: Command,
+  { program, substitute, folder }: ProjectCommand,
   clone: string,
   path: readonly string[],
 ): Promise<boolean> {

@@ -84,7 +84,7 @@ export const Roles = ['peer', 'client'] as const;
 
 /** One process of a peer. Two of them with one identity are told apart by when they started. */
 const runSchema = z.object({ startedAt: z.int().nonnegative(), host: z.string().max(100) });
-export type Run = z.infer<typeof runSchema>;
+export type ProcessInstance = z.infer<typeof runSchema>;
 
 /**
  * The first frame on every link. A client has the mesh key, but it is never an elector or worker and sends no adverts.

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { ProcessTree } from '../processes/process-tree.ts';
 import { signal } from '../processes/processes.ts';
 import { excessIn, isShort, isToBlame, limitNewTasks, mostTasks, type ProcessLimits } from './limits.ts';
-import { type MemoryKills, memoryOfPc, type Usage, usageOf } from './usage.ts';
+import { type MemoryKills, memoryOfPc, type ProcessUsage, usageOf } from './usage.ts';
 
 /** How often to look at the PC's memory. A program can fill several GiB in a second. */
 const lookEveryMs = 250;
@@ -21,7 +21,7 @@ export class LimitWatch {
   readonly #endAll: () => void;
   readonly #readKills: () => MemoryKills;
   #kills: MemoryKills;
-  #programs: readonly Usage[] = [];
+  #programs: readonly ProcessUsage[] = [];
   /** The program that was told to end. Its memory is free once it has gone. */
   #ended: number | null = null;
   #isOver = false;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { isLinux } from '../../base/systems/linux.ts';
-import { ownMemoryOf, type PcMemory, tasksOfUser, type Usage } from './usage.ts';
+import { ownMemoryOf, type PcMemory, type ProcessUsage, tasksOfUser } from './usage.ts';
 
 /** What all programs that one command starts may use together. */
 export interface ProcessLimits {
@@ -38,11 +38,11 @@ export const isShort = ({ totalBytes, availableBytes, swapBytes, freeSwapBytes }
   availableBytes < Math.min(leastFreeBytes, totalBytes / 10) && freeSwapBytes <= swapBytes / 10;
 
 /** Whether a command with these programs causes a shortage of memory. */
-export const isToBlame = (programs: readonly Usage[], pc: PcMemory): boolean =>
+export const isToBlame = (programs: readonly ProcessUsage[], pc: PcMemory): boolean =>
   memoryOf(programs) > pc.totalBytes * blamedShare;
 
 /** What goes beyond the limits; null if nothing does. `pc` is null on systems that do not tell. */
-export function excessIn(programs: readonly Usage[], pc: PcMemory | null, limits: ProcessLimits): Excess | null {
+export function excessIn(programs: readonly ProcessUsage[], pc: PcMemory | null, limits: ProcessLimits): Excess | null {
   const tasks = programs.reduce((sum, usage) => sum + usage.tasks, 0);
   if (tasks > limits.tasks) {
     const why = `everything was stopped here: there were ${tasks} processes and threads, and at most ${limits.tasks} are allowed`;
@@ -63,7 +63,7 @@ export function excessIn(programs: readonly Usage[], pc: PcMemory | null, limits
  * The program whose end helps most. Many small ones may need more than the agent that has started them. The agent must go
  * on, so it is then one of those that have started no other.
  */
-function heaviestOf(programs: readonly Usage[]): Usage | null {
+function heaviestOf(programs: readonly ProcessUsage[]): ProcessUsage | null {
   const sorted = programs.toSorted((a, b) => b.memoryBytes - a.memoryBytes);
   const [first = null] = sorted;
   if (first === null || first.memoryBytes > memoryOf(programs) / 2) return first;
@@ -71,9 +71,9 @@ function heaviestOf(programs: readonly Usage[]): Usage | null {
   return sorted.find(({ pid }) => !parents.has(pid)) ?? first;
 }
 
-const sumOf = (programs: readonly Usage[], bytesOf: (usage: Usage) => number): number =>
+const sumOf = (programs: readonly ProcessUsage[], bytesOf: (usage: ProcessUsage) => number): number =>
   programs.reduce((sum, usage) => sum + bytesOf(usage), 0);
-const memoryOf = (programs: readonly Usage[]): number => sumOf(programs, ({ memoryBytes }) => memoryBytes);
+const memoryOf = (programs: readonly ProcessUsage[]): number => sumOf(programs, ({ memoryBytes }) => memoryBytes);
 const inGib = (bytes: number): string => `${(bytes / gib).toFixed(1)} GiB`;
 
 /**

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { readOrNull } from '../processes/processes.ts';
 
-export interface Usage {
+export interface ProcessUsage {
   readonly pid: number;
   readonly parent: number;
   /** It chooses its own name, in up to 15 characters. */
@@ -22,7 +22,7 @@ export interface PcMemory {
 }
 
 /** Null if the process has exited. Only Linux tells. */
-export function usageOf(pid: number): Usage | null {
+export function usageOf(pid: number): ProcessUsage | null {
   const status = readOrNull(`/proc/${pid}/status`);
   if (status === null) return null;
   return {
@@ -39,7 +39,7 @@ export function usageOf(pid: number): Usage | null {
  * Like `memoryBytes`, but memory that several processes share is divided between them. Takes longer to find out, up to
  * some milliseconds.
  */
-export function ownMemoryOf({ pid, memoryBytes }: Usage): number {
+export function ownMemoryOf({ pid, memoryBytes }: ProcessUsage): number {
   const rollup = readOrNull(`/proc/${pid}/smaps_rollup`);
   if (rollup === null || !rollup.includes('Pss_Anon:')) return memoryBytes;
   return 1024 * (numberIn(rollup, 'Pss_Anon') + numberIn(rollup, 'SwapPss'));

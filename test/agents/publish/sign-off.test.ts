@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../src/git/commit/commit.ts';
+import type { GitIdentity } from '../../../src/git/commit/commit.ts';
 import { branchOf, type Task } from '../../../src/protocol/record.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
@@ -17,7 +17,7 @@ const signOffs = (task: Task): readonly string[] =>
     `main..${branchOf(task)}`,
   ).split('\n');
 
-async function publish(script: string, identity: Identity): Promise<Task> {
+async function publish(script: string, identity: GitIdentity): Promise<Task> {
   const { published, job } = pc.start(script, jobFor(pc.task()), { identityFor: async () => identity });
   await published();
   return job.task;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Opened } from '../../../src/base/files/opened.ts';
+import { DisposeStack } from '../../../src/base/files/opened.ts';
 
 it('closes everything, the latest first, even if one cannot be closed', async () => {
   const closed: string[] = [];
-  const opened = new Opened();
+  const opened = new DisposeStack();
   opened.adopt('server', (name) => closed.push(name));
   opened.defer(async () => {
     closed.push('watcher');

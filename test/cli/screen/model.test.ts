@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { effectOf } from '../../../src/cli/screen/keys.ts';
-import { type Input, initialState, step } from '../../../src/cli/screen/model.ts';
+import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
 import { type State, selectedTask, wantedLog } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
 import { screenLines } from '../../../src/cli/screen/view.ts';
@@ -24,7 +24,7 @@ const stateWith = (...tasks: readonly TaskJson[]): State =>
 
 const press = (state: State, ...keys: readonly string[]): State =>
   keys.reduce((before, key) => step(before, { type: 'key', key }), state);
-const told = (state: State, ...inputs: readonly Input[]): State => inputs.reduce(step, state);
+const told = (state: State, ...inputs: readonly ScreenInput[]): State => inputs.reduce(step, state);
 const titles = (state: State): readonly string[] =>
   state.taskRows.map((row) => (row.id === null ? `${row.group} ${row.count}` : row.task.title));
 const text = (state: State): string => screenLines(state).map(plainText).join('\n');

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { beforeAll, expect, it } from 'vitest';
-import { type Input, initialState, step } from '../../../src/cli/screen/model.ts';
+import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
 import { type State, selectedTask } from '../../../src/cli/screen/state.ts';
 import { StatusFeed } from '../../../src/cli/screen/status-feed.ts';
 import { Terminal } from '../../../src/cli/screen/terminal/terminal.ts';
@@ -53,7 +53,7 @@ it('200 peers and 2,000 tasks: 10,000 events cost few pictures and keep the sele
   const terminal = new Counted();
   terminal.paint(state);
   let pictures = 0;
-  const onInput = (input: Input): void => {
+  const onInput = (input: ScreenInput): void => {
     state = step(state, input);
     const { bytes, rows } = terminal.paint(state);
     pictures += 1;
@@ -80,7 +80,7 @@ it('200 peers and 2,000 tasks: 10,000 events cost few pictures and keep the sele
 });
 
 it('asks again why tasks wait, because the load of the PCs changes without an event', async () => {
-  const told: Input[] = [];
+  const told: ScreenInput[] = [];
   const [first] = status.tasks;
   const waiting = { type: 'unreachable', unreachable: 2, electors: 3 } as const;
   const tasks = first === undefined ? [] : [{ ...first, waiting }];

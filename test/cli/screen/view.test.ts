@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { shorten, widthOf, wrap } from '../../../src/base/width.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
-import type { Input } from '../../../src/cli/screen/model.ts';
+import type { ScreenInput } from '../../../src/cli/screen/model.ts';
 import { initialState, step } from '../../../src/cli/screen/model.ts';
 import type { State } from '../../../src/cli/screen/state.ts';
 import { wantedDiff } from '../../../src/cli/screen/state.ts';
@@ -295,7 +295,7 @@ it('a label that fills its column does not touch its text', () => {
 
 it('`d` shows what the agent has changed, without obeying its files', async () => {
   let state = step(stateOf({ ...crowded(), tasks: [taskJson(makeView('a'))] }, 80, 12), { type: 'key', key: 'd' });
-  const loaded = Promise.withResolvers<Input>();
+  const loaded = Promise.withResolvers<ScreenInput>();
   const load = async () => ({ note: 'saved at 14:05', text: '@@ -1 +1 @@\n-helo\n+hello\u001b[2J' });
   new DiffFeed(load, loaded.resolve).want(wantedDiff(state));
   state = step(state, await loaded.promise);

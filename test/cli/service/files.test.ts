@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { environmentVariables } from '../../../scripts/docs/configuration.ts';
 import { namesIn, SavedVariables, savedEnvironment } from '../../../src/cli/service/environment.ts';
 import { plistText } from '../../../src/cli/service/launchd.ts';
-import { ServiceFiles, type Start, startScript } from '../../../src/cli/service/start-script.ts';
+import { ServiceFiles, type ServiceLaunch, startScript } from '../../../src/cli/service/start-script.ts';
 import { unitText } from '../../../src/cli/service/systemd.ts';
 import { standIn } from '../../support/stand-in.ts';
 
@@ -42,7 +42,7 @@ it('launchd reads the exact paths from the property list, whatever they are', ({
 });
 
 describe('the start script', () => {
-  const start: Start = {
+  const start: ServiceLaunch = {
     peerHome: '/home',
     shell: '/bin/sh',
     node: '/old/node/bin/node',
@@ -52,7 +52,10 @@ describe('the start script', () => {
   };
 
   /** Runs it with a login shell that finds programs in `bin` alone, and a last known PATH that has those in `last`. */
-  function run(changes: Partial<Start> = {}, typed = ''): { readonly status: number | null; readonly said: string } {
+  function run(
+    changes: Partial<ServiceLaunch> = {},
+    typed = '',
+  ): { readonly status: number | null; readonly said: string } {
     for (const name of ['bin', 'last']) {
       mkdirSync(join(folder, name), { recursive: true });
     }

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { type Choice, cliOf, idOf, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
+import { cliOf, idOf, type ProgramChoice, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
 import { socketPath } from '../../../src/peer/home/socket.ts';
 import { CliRun, cliPath, runCli } from '../../support/cli.ts';
@@ -11,7 +11,10 @@ import { waitFor } from '../../support/wait.ts';
 const [older, newer] = ['1'.repeat(64), '2'.repeat(64)];
 
 /** A state folder with two small programs that answer like a peer. `whenReady` runs once the watchdog has seen them ready. */
-function pcWith(programs: Readonly<Record<string, { first?: string; whenReady?: string }>>, choice: Partial<Choice>) {
+function pcWith(
+  programs: Readonly<Record<string, { first?: string; whenReady?: string }>>,
+  choice: Partial<ProgramChoice>,
+) {
   const home = locateHome({ PEER_HOME: mkdtempSync(join(tmpdir(), 'watchdog-')) });
   const starts = join(home.folder, 'starts');
   for (const [program, { first = '', whenReady = '' }] of Object.entries(programs)) {

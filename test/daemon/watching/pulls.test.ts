@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { withFormerName } from '../../../src/github/former-name.ts';
-import { isUnhandled, type Trigger } from '../../../src/github/watch/triggers.ts';
+import { isUnhandled, type TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Draft, Source } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
@@ -70,7 +70,7 @@ test('a label starts no second task if the clock of the PC is late, as after a s
   const key = 'github:acme/widgets#7' as TaskKey;
   const issues = issuesOf(new FakeService(makeView('Fix it', { state: done(1) }, { repository, key, source: issue })));
   const isNew = (ms: number): boolean =>
-    isUnhandled({ type: 'start', at: wallMs(ms), isVague: false } as Trigger, issues.rounds(key));
+    isUnhandled({ type: 'start', at: wallMs(ms), isVague: false } as TriggerEvent, issues.rounds(key));
   expect([isNew(at), isNew(at + 1_000)]).toEqual([false, true]);
 });
 
@@ -83,7 +83,7 @@ test('a stop on GitHub ends no work that a person has asked for later', async ()
   const retry = makeView('Fix it', {}, { ...draft, round: 2 }, 5_000);
   const service = new FakeService(asked, retry);
   const stop = (at: number): Promise<void> =>
-    issuesOf(service).stop(key, { type: 'stop', event: 'comment', by: null, at: wallMs(at) } as Trigger);
+    issuesOf(service).stop(key, { type: 'stop', event: 'comment', by: null, at: wallMs(at) } as TriggerEvent);
   await stop(4_000);
   expect(service.commands).toEqual([]);
   await stop(6_000);
@@ -94,7 +94,7 @@ test('nobody has to look at a failure after a stop on GitHub', async () => {
   const draft = { repository, key: 'github:acme/widgets#7' as TaskKey };
   const failed = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'no idea', final: true }) }, draft);
   const service = new FakeService(failed);
-  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as Trigger;
+  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as TriggerEvent;
   const isUnsettled = (): boolean => isUnhandled(stop, issuesOf(service).rounds(draft.key));
   expect(isUnsettled()).toBe(true);
   await issuesOf(service).stop(draft.key, stop);
@@ -112,7 +112,7 @@ test('a stop does not dismiss a failure again and again after its task was prune
   if (phase.name !== 'failed') throw new Error('it has not failed');
   const pruned = { task: followUp.task.id, key, round: 1, end: phase, endedAt: wallMs(2_000) } as Tombstone;
   service.tombstones = () => [pruned];
-  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as Trigger;
+  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as TriggerEvent;
   expect(isUnhandled(stop, issuesOf(service).rounds(key))).toBe(false);
 });
 
@@ -159,7 +159,7 @@ test('after a renaming, a pull request is still looked after, under the new name
 });
 test('a comment is passed on to the agent that works there, unless its task began with the comment', async () => {
   const at = wallMs(5_000);
-  const comment = (id: number, text = '/peer Take the left one.'): Trigger => ({
+  const comment = (id: number, text = '/peer Take the left one.'): TriggerEvent => ({
     ...{ type: 'start', issue: 12, event: 'comment', by: { login: 'ann', id: 1, isBot: false }, at, comment: id, text },
     ...{ specialties: [], isPlain: false, isVague: false },
   });

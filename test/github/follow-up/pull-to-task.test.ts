@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Check, LineComment, OpenPull, Review } from '../../../src/github/follow-up/open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../src/github/follow-up/open-pull.ts';
 import { promptOf } from '../../../src/github/follow-up/prompt.ts';
 import { type Known, maxRedCommits, needOf, sourceOf } from '../../../src/github/follow-up/pull-to-task.ts';
 import { logOfStep } from '../../../src/github/follow-up/step-log.ts';
@@ -25,11 +25,11 @@ const comment = (id: number, changes: Partial<LineComment> = {}): LineComment =>
   ...{ path: 'a.ts', place: 'line 3', hunk: '@@\n+let a;' },
   ...changes,
 });
-const review = (changes: Partial<Review> = {}): Review => ({
+const review = (changes: Partial<PullReview> = {}): PullReview => ({
   ...{ id: 900, by: 'ann', body: 'Please split it.', at: wallMs(10 * minute) },
   ...changes,
 });
-const check = (state: Check['state'], name = 'test'): Check => ({
+const check = (state: PullCheck['state'], name = 'test'): PullCheck => ({
   ...{ name, state, url: null, job: null, run: null, says: '' },
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { answerMarker } from '../../../src/github/report/marker.ts';
 import type { IssueEvent } from '../../../src/github/watch/events.ts';
-import type { Round } from '../../../src/github/watch/triggers.ts';
+import type { IssueRound } from '../../../src/github/watch/triggers.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { day, FakeDesk, person } from './desk.ts';
 import { WatchedWorld } from './watched-world.ts';
@@ -19,13 +19,13 @@ const label: IssueEvent = {
   label: 'peer',
 };
 
-const open: Round = { askedAt: before(60), endedAt: null, pull: null };
-const failed: Round = { ...open, endedAt: before(30) };
+const open: IssueRound = { askedAt: before(60), endedAt: null, pull: null };
+const failed: IssueRound = { ...open, endedAt: before(30) };
 
 const notSure = expect.stringMatching(/^About \[this comment\]\(#issuecomment-5\): .* is not sure what it asks for/);
 const isIdle = expect.stringContaining('is not working on this issue');
 
-test.each<readonly [string, readonly Round[], IssueEvent, type: string, answers: readonly unknown[]]>([
+test.each<readonly [string, readonly IssueRound[], IssueEvent, type: string, answers: readonly unknown[]]>([
   ['an unknown command on a new issue', [], comment('/peer retyr'), 'nothing', [notSure]],
   [
     'an unknown command after the task has failed',

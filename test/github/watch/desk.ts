@@ -1,8 +1,8 @@
 import type { Permission } from '../../../src/github/api/writers.ts';
 import type { Account, IssueEvent } from '../../../src/github/watch/events.ts';
 import { type Desk, handleEvents } from '../../../src/github/watch/handle.ts';
-import { History } from '../../../src/github/watch/history.ts';
-import type { Round, Trigger } from '../../../src/github/watch/triggers.ts';
+import { TriggerHistory } from '../../../src/github/watch/history.ts';
+import type { IssueRound, TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import { type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
 
@@ -26,16 +26,16 @@ export const person = (login: string): Account => ({ login, id: 1, isBot: false 
 /** Handles events as a peer would, and records what that does. */
 export class FakeDesk implements Desk {
   readonly watch = watch;
-  readonly history = new History();
-  readonly started: Trigger[] = [];
-  readonly stopped: Trigger[] = [];
+  readonly history = new TriggerHistory();
+  readonly started: TriggerEvent[] = [];
+  readonly stopped: TriggerEvent[] = [];
   readonly refused: string[] = [];
   readonly reactions: string[] = [];
   readonly answers: string[] = [];
   readonly asked: string[] = [];
-  readonly tasks: Round[];
+  readonly tasks: IssueRound[];
 
-  constructor(tasks: readonly Round[] = []) {
+  constructor(tasks: readonly IssueRound[] = []) {
     this.tasks = [...tasks];
   }
 
@@ -48,7 +48,7 @@ export class FakeDesk implements Desk {
 
   now = () => day(20);
   isSpecialty = (name: string): boolean => name === 'backend';
-  rounds = (): readonly Round[] => this.tasks;
+  rounds = (): readonly IssueRound[] => this.tasks;
   async permission(login: string): Promise<Permission> {
     this.asked.push(login);
     return permissions[login] ?? 'none';
@@ -56,16 +56,16 @@ export class FakeDesk implements Desk {
   isBlocked = async (): Promise<boolean> => false;
   isFull = (): boolean => false;
   postpone(): void {}
-  async start(trigger: Trigger): Promise<string | null> {
+  async start(trigger: TriggerEvent): Promise<string | null> {
     this.started.push(trigger);
     this.tasks.push({ askedAt: trigger.at, endedAt: null, pull: null });
     return null;
   }
   readonly said: string[] = [];
-  async say({ text }: Trigger): Promise<void> {
+  async say({ text }: TriggerEvent): Promise<void> {
     this.said.push(text);
   }
-  async stop(trigger: Trigger): Promise<void> {
+  async stop(trigger: TriggerEvent): Promise<void> {
     this.stopped.push(trigger);
   }
   /** Issues that were closed by merging the mesh's own pull request. */
@@ -75,13 +75,13 @@ export class FakeDesk implements Desk {
   async wasOpen(_pull: number, at: WallMs): Promise<boolean> {
     return at < day(17);
   }
-  async answer(_trigger: Trigger, text: string): Promise<void> {
+  async answer(_trigger: TriggerEvent, text: string): Promise<void> {
     this.answers.push(text);
   }
-  async react(_trigger: Trigger, isAccepted: boolean): Promise<void> {
+  async react(_trigger: TriggerEvent, isAccepted: boolean): Promise<void> {
     this.reactions.push(isAccepted ? 'eyes' : 'confused');
   }
-  tell(_trigger: Trigger, refusal: string | null): void {
+  tell(_trigger: TriggerEvent, refusal: string | null): void {
     if (refusal !== null) this.refused.push(refusal);
   }
 }

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
-import type { Mesh } from '../../../src/github/watch/repository-watcher.ts';
-import type { Round } from '../../../src/github/watch/triggers.ts';
+import type { WatcherMesh } from '../../../src/github/watch/repository-watcher.ts';
+import type { IssueRound } from '../../../src/github/watch/triggers.ts';
 import { Watcher } from '../../../src/github/watch/watcher.ts';
 import type { WallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
@@ -62,7 +62,7 @@ export class WatchedWorld implements AsyncDisposable {
     const { apiUrl, serverUrl } = this.github;
     const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: token };
     let refresh = (): void => {};
-    const mesh: Mesh = {
+    const mesh: WatcherMesh = {
       watches: () =>
         this.watches.map((watch) => {
           const key = watchKeyOf(watch);
@@ -73,7 +73,7 @@ export class WatchedWorld implements AsyncDisposable {
         this.polls.set(name, keys);
         refresh();
       },
-      rounds: (key): readonly Round[] => this.tasks.get(key) ?? [],
+      rounds: (key): readonly IssueRound[] => this.tasks.get(key) ?? [],
       openIssues: (repository) =>
         [...this.tasks].flatMap(([key, tasks]) => {
           const issue = Number(key.slice(key.indexOf('#') + 1));

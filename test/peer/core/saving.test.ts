@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Saving } from '../../../src/peer/core/worker/saving.ts';
+import { CheckpointReplicator } from '../../../src/peer/core/worker/saving.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 
@@ -21,7 +21,7 @@ const [one, two, three] = [numbered(1), numbered(2), numbered(3)] as const;
 
 describe('the checkpoints of an attempt', () => {
   it('count once a majority of the electors has them, before the last copy is made', () => {
-    const saving = new Saving();
+    const saving = new CheckpointReplicator();
     expect(saving.offer(one, electorate)).toEqual({ checkpoint: one, electorate });
     expect(saving.onCopies(one.blob, [a], false, electorate)).toBeNull();
     expect([saving.saved, saving.isBusy]).toEqual([null, true]);
@@ -30,7 +30,7 @@ describe('the checkpoints of an attempt', () => {
   });
 
   it('are copied one at a time, and only the newest waiting one is kept', () => {
-    const saving = new Saving();
+    const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
     expect([saving.offer(two, electorate), saving.offer(three, electorate)]).toEqual([null, null]);
     expect(saving.onCopies(one.blob, [a, b], false, electorate)).toEqual({ checkpoint: three, electorate });
@@ -38,7 +38,7 @@ describe('the checkpoints of an attempt', () => {
   });
 
   it('that only a minority has are dropped, and the last saved one stays valid', () => {
-    const saving = new Saving();
+    const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
     saving.onCopies(one.blob, [a, b], true, electorate);
     saving.offer(two, electorate);
@@ -47,7 +47,7 @@ describe('the checkpoints of an attempt', () => {
   });
 
   it('are copied to the current electors if these have changed in the meantime', () => {
-    const saving = new Saving();
+    const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
     const moved = [b, c, d];
     expect(saving.onCopies(one.blob, [a, b], true, moved)).toEqual({ checkpoint: one, electorate: moved });
@@ -56,7 +56,7 @@ describe('the checkpoints of an attempt', () => {
   });
 
   it('are not affected by answers about another checkpoint', () => {
-    const saving = new Saving();
+    const saving = new CheckpointReplicator();
     expect(saving.onCopies(one.blob, electorate, true, electorate)).toBeNull();
     saving.offer(two, electorate);
     saving.onCopies(one.blob, electorate, true, electorate);

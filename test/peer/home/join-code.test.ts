@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { inviteCode, type Mesh, meshIn, readJoinCode } from '../../../src/peer/home/join-code.ts';
+import { inviteCode, type MeshCredentials, meshIn, readJoinCode } from '../../../src/peer/home/join-code.ts';
 
-const mesh: Mesh = { name: 'home', key: randomBytes(32), addresses: ['/ip4/192.168.1.20/tcp/4001'] };
-const parseJoinCode = (text: string): Mesh => meshIn(readJoinCode(text).payload);
+const mesh: MeshCredentials = { name: 'home', key: randomBytes(32), addresses: ['/ip4/192.168.1.20/tcp/4001'] };
+const parseJoinCode = (text: string): MeshCredentials => meshIn(readJoinCode(text).payload);
 const hex = (key: Uint8Array): string => Buffer.from(key).toString('hex');
-const same = (a: Mesh, b: Mesh): void => {
+const same = (a: MeshCredentials, b: MeshCredentials): void => {
   expect({ ...a, key: hex(a.key) }).toEqual({ ...b, key: hex(b.key) });
 };
 const refused = (message: RegExp) =>

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLevelStore } from '../../../src/peer/store/level-store.ts';
-import type { Found, Loss } from '../../../src/peer/store/store.ts';
+import type { Loss, StoreContents } from '../../../src/peer/store/store.ts';
 import { toBytes } from '../../../src/protocol/values/cbor.ts';
 import { storeContract } from '../../contracts/store.ts';
 import { everyKind, nothing, someRecord, someRegister, taskOf } from '../../support/stored-records.ts';
@@ -36,7 +36,7 @@ describe('the store on disk', () => {
     await db.close();
   };
   const registerKey = `register!${taskOf('a')}`;
-  const find = async (): Promise<Found> => {
+  const find = async (): Promise<StoreContents> => {
     const store = createLevelStore(folder);
     const found = await store.open();
     await store.close();

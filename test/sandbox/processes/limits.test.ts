@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { excessIn, isToBlame, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
-import type { PcMemory, Usage } from '../../../src/sandbox/limits/usage.ts';
+import type { PcMemory, ProcessUsage } from '../../../src/sandbox/limits/usage.ts';
 
 const gib = 1024 ** 3;
 const limits: ProcessLimits = { tasks: 4_096, memoryBytes: null };
 const pc: PcMemory = { totalBytes: 16 * gib, availableBytes: 8 * gib, swapBytes: 0, freeSwapBytes: 0 };
 /** Pids that no process has, so that nothing is asked of the system. */
 const none = 2 ** 30;
-const program = (pid: number, parent: number, memoryGib: number, tasks = 1): Usage => ({
+const program = (pid: number, parent: number, memoryGib: number, tasks = 1): ProcessUsage => ({
   ...{ pid: none + pid, parent: none + parent, name: `program-${pid}`, user: 0, tasks },
   memoryBytes: memoryGib * gib,
 });
@@ -39,7 +39,7 @@ test.each([
   );
 });
 
-function range(from: number, to: number, parent: number, memoryGib: number): readonly Usage[] {
+function range(from: number, to: number, parent: number, memoryGib: number): readonly ProcessUsage[] {
   return Array.from({ length: to - from + 1 }, (_, i) => program(from + i, parent, memoryGib));
 }
 

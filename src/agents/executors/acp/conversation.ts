@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as acp from '@agentclientprotocol/sdk';
 import { messageOf } from '../../../base/exit.ts';
 import type { McpServer } from '../../specialists/personal.ts';
-import type { RunOutcome, Start } from '../cli/driver.ts';
+import type { LaunchOptions, RunOutcome } from '../cli/driver.ts';
 import { noted, output } from '../cli/output.ts';
 import { type ExecutorContext, type ExecutorEvent, failed } from '../executor.ts';
 import { outcomeOfError, outcomeOfTurn } from './outcome.ts';
@@ -17,7 +17,7 @@ export interface ConversationParts {
 }
 
 /** Talks to one process of an agent: opens its session, and prompts it until it has heard everything. */
-export class Conversation {
+export class AcpConversation {
   readonly #parts: ConversationParts;
   readonly #connection: acp.ClientConnection;
   #sessionId = '';
@@ -53,7 +53,7 @@ export class Conversation {
   }
 
   /** Null if the agent's program has ended first. */
-  async run(start: Start): Promise<RunOutcome | null> {
+  async run(start: LaunchOptions): Promise<RunOutcome | null> {
     try {
       const outcome = (await this.#open(start.resumed)) ?? (await this.#talk(start));
       // The API may refuse the history of a session that comes from another PC, and would do so in every attempt.
@@ -146,7 +146,7 @@ export class Conversation {
     return options;
   }
 
-  async #talk({ resumed, text }: Start): Promise<RunOutcome> {
+  async #talk({ resumed, text }: LaunchOptions): Promise<RunOutcome> {
     const { words, specialist, task } = this.#parts.context;
     // Answers and reviews may need no tool.
     let isIdle = resumed === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';

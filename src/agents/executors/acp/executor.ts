@@ -10,7 +10,7 @@ import { addUsd, usdText } from '../../../protocol/values/money.ts';
 import { costSchema } from '../../../protocol/values/schemas.ts';
 import { cutShort, lastOutput, newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { drive, type RunOutcome, type Start } from '../cli/driver.ts';
+import { drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
 import { JsonLines } from '../cli/json-lines.ts';
 import { missingProgram, shellCommand } from '../command.ts';
 import {
@@ -52,7 +52,7 @@ export class AcpExecutor implements Executor {
   }
 
   run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
-    const start = (begun: Start, limited: ExecutorContext) => this.#start(begun, limited, onEvent);
+    const start = (begun: LaunchOptions, limited: ExecutorContext) => this.#start(begun, limited, onEvent);
     return drive(
       { name: 'the agent', savedSession: async () => (await savedSession(context))?.id ?? null, start },
       context,
@@ -60,8 +60,8 @@ export class AcpExecutor implements Executor {
     );
   }
 
-  async #start(start: Start, context: ExecutorContext, onEvent: OnEvent): Promise<RunOutcome> {
-    const { Conversation } = await import('./conversation.ts');
+  async #start(start: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<RunOutcome> {
+    const { AcpConversation } = await import('./conversation.ts');
     const { limits, signal, folder } = context;
     const saved = (start.resumed === null ? null : await savedSession(context)) ?? { id: '', costUsd: 0 };
     let [runUsd, saving] = [0, Promise.resolve()];
@@ -93,7 +93,7 @@ export class AcpExecutor implements Executor {
     const writable = new WritableStream<AnyMessage>({
       write: (message) => input.write(`${JSON.stringify(message)}\n`),
     });
-    const conversation = new Conversation(
+    const conversation = new AcpConversation(
       { readable: messages.readable, writable },
       { context, onEvent, onSession, onCost },
     );

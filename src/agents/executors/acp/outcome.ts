@@ -27,14 +27,14 @@ export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
 /** Some agents end a turn as usual when their model has failed, and say so only at the end of their last message. */
 const errorText = /(?:^|\n\n|[.!?](?=Error: ))(?:[A-Z]\w* ?)?Error: (?:(?!\n\n).)*$/s;
 
-export interface Turn {
+export interface PromptResult {
   readonly stopReason: StopReason;
   readonly message: string;
   /** Nobody can have done the task like this: it has not even looked at a file. */
   readonly isIdle: boolean;
 }
 
-export function outcomeOfTurn({ stopReason, message, isIdle }: Turn): ExecutorOutcome {
+export function outcomeOfTurn({ stopReason, message, isIdle }: PromptResult): ExecutorOutcome {
   const said = oneLine(message, 500);
   if (stopReason !== 'end_turn') return failed(`the agent stopped (${stopReason})${said === '' ? '' : `: ${said}`}`);
   // An error may have several paragraphs if it is all that the agent has said.

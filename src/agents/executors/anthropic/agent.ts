@@ -11,18 +11,18 @@ import { Conversation } from './conversation.ts';
 import { AgentLoop } from './loop.ts';
 import { systemPrompt } from './system-prompt.ts';
 import { toolsFor } from './tools.ts';
-import { type Ended, type Line, type Order, orderSchema, type SaidWords, wordsSchema } from './wire.ts';
+import { type AgentRequest, type Ended, orderSchema, type SaidWords, type WireMessage, wordsSchema } from './wire.ts';
 
 const stdout = 1;
 
-const tell = (line: Line): void => void writeSync(stdout, `${JSON.stringify(line)}\n`);
+const tell = (line: WireMessage): void => void writeSync(stdout, `${JSON.stringify(line)}\n`);
 
 /** An own server may need many minutes before its first word. The executor ends a run that is silent for too long. */
 const patience = { headersTimeout: 0, bodyTimeout: 0 };
 const longestMs = 2 ** 31 - 1;
 
 /** In a sandbox, the proxy that the environment names is the only way out, even to 127.0.0.1. */
-function clientFor({ baseUrl, pass }: Order): Anthropic {
+function clientFor({ baseUrl, pass }: AgentRequest): Anthropic {
   return new Anthropic({
     apiKey: pass,
     authToken: null,
@@ -36,7 +36,7 @@ function clientFor({ baseUrl, pass }: Order): Anthropic {
   });
 }
 
-async function work(order: Order): Promise<Ended> {
+async function work(order: AgentRequest): Promise<Ended> {
   const toolset = toolsFor(order.cwd, order, order.commandMs);
   const system = await systemPrompt(order.specialist, order.cwd);
   const conversation = await Conversation.open(order.sessionDir, { ...order, system, tools: toolset.tools });

@@ -23,7 +23,7 @@ import { PriceList } from '../gate/prices.ts';
 import { isFree, ownModelText } from '../own-model.ts';
 import { codePlaces } from './places.ts';
 import { type AnthropicSettings, modelId } from './settings.ts';
-import { type Ended, type Order, parseLine } from './wire.ts';
+import { type AgentRequest, type Ended, parseLine } from './wire.ts';
 
 const agentPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './agent.ts' : './agent.js', import.meta.url),
@@ -96,7 +96,7 @@ export class AnthropicExecutor implements Executor {
     return { file: nodeProgram(), args: [ownFile(agentPath), order], cwd, env, mark, stdin };
   }
 
-  #order(context: ExecutorContext, { url, pass }: KeyGate): Order {
+  #order(context: ExecutorContext, { url, pass }: KeyGate): AgentRequest {
     const { specialist, prompt, followUp, limits, seenCwd, sessionDir } = context;
     return {
       baseUrl: url,

@@ -7,7 +7,7 @@ import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
 import { describeUse, detailOf, type Toolset } from './tools.ts';
-import { type Ended, maxText, type Order, type SaidWords, type Tell } from './wire.ts';
+import { type AgentRequest, type Ended, maxText, type SaidWords, type Tell } from './wire.ts';
 
 const maxTokens = 32_000;
 /** The shortest time between two signs of life. */
@@ -17,7 +17,7 @@ const aliveEveryMs = 250;
 class CallFailed extends Error {}
 
 export interface LoopParts {
-  readonly order: Order;
+  readonly order: AgentRequest;
   readonly client: Anthropic;
   readonly toolset: Toolset;
   readonly conversation: Conversation;

@@ -22,7 +22,7 @@ export const orderSchema = z.object({
   commandMs: z.number(),
   backoffMs: z.array(z.number()),
 });
-export type Order = z.infer<typeof orderSchema>;
+export type AgentRequest = z.infer<typeof orderSchema>;
 
 /** What a person says while the agent works, as one line of JSON on standard input. */
 export const wordsSchema = z.object({ key: z.string(), text: z.string() });
@@ -54,12 +54,12 @@ export const lineSchema = z.discriminatedUnion('type', [
   /** Always the last line. */
   z.object({ type: z.literal('ended'), outcome: outcomeSchema }),
 ]);
-export type Line = z.infer<typeof lineSchema>;
-export type Ended = Extract<Line, { type: 'ended' }>['outcome'];
-export type Tell = (line: Line) => void;
+export type WireMessage = z.infer<typeof lineSchema>;
+export type Ended = Extract<WireMessage, { type: 'ended' }>['outcome'];
+export type Tell = (line: WireMessage) => void;
 
 /** Null for an unknown line: a newer program may send other types. */
-export function parseLine(text: string): Line | null {
+export function parseLine(text: string): WireMessage | null {
   try {
     return lineSchema.safeParse(JSON.parse(text)).data ?? null;
   } catch {

@@ -1,12 +1,12 @@
 import { run } from '../../../base/run.ts';
 import { Asked } from '../cli/asked.ts';
-import type { Program } from '../cli/program.ts';
+import type { AgentProgram } from '../cli/program.ts';
 import { type Product, versionIn } from '../cli/version.ts';
 import type { Unusable } from '../executor.ts';
 import type { OwnCli } from './settings.ts';
 
 /** What one version of the CLI can do, by its own account. */
-export interface Abilities {
+export interface CliCapabilities {
   /** `2.1.356` */
   readonly version: string;
   /** Whether the CLI has this option. */
@@ -37,7 +37,7 @@ export class AskedAbilities {
     this.#own = own;
   }
 
-  of({ file }: Program): Promise<Abilities | Unusable> {
+  of({ file }: AgentProgram): Promise<CliCapabilities | Unusable> {
     return this.#asked.of(file);
   }
 
@@ -51,7 +51,7 @@ export class AskedAbilities {
     return true;
   }
 
-  async #ask(file: string): Promise<Abilities | Unusable> {
+  async #ask(file: string): Promise<CliCapabilities | Unusable> {
     this.#refused.clear();
     const [told, help] = await Promise.all([this.#run(file, ['--version']), this.#run(file, ['--help'])]);
     const version = versionIn(claudeCode, file, told);

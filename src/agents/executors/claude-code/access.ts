@@ -7,7 +7,7 @@ import { linkConversations } from './plan.ts';
 import type { ClaudeCodeSettings, Plan } from './settings.ts';
 
 /** How one run of the CLI gets to the model, and where it keeps its conversations. */
-export interface Access {
+export interface ClaudeModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly options: readonly (readonly [name: string, ...values: string[]])[];
   readonly needs: Pick<Needs, 'hosts' | 'login'>;
@@ -28,7 +28,10 @@ const nothing = async (): Promise<void> => {};
  * The agent gets the gate's pass in place of the key. The variable is the same for gateways, because the CLI's bare mode
  * reads no other.
  */
-export async function gateAccess({ url, pass }: Pick<KeyGate, 'url' | 'pass'>, places: Places): Promise<Access> {
+export async function gateAccess(
+  { url, pass }: Pick<KeyGate, 'url' | 'pass'>,
+  places: Places,
+): Promise<ClaudeModelAccess> {
   await symlink(places.projects, join(places.folder, 'projects'));
   return {
     env: { CLAUDE_CONFIG_DIR: places.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: pass },
@@ -58,7 +61,7 @@ export async function planAccess(
   type: Plan['type'],
   { own, baseUrl }: Pick<ClaudeCodeSettings, 'own' | 'baseUrl'>,
   places: Places,
-): Promise<Access> {
+): Promise<ClaudeModelAccess> {
   const hosts = [...anthropic, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
   if (type === 'oauth-token') {
     await symlink(places.projects, join(places.folder, 'projects'));

@@ -11,8 +11,8 @@ import { commandShare, costLimitOf, type ExecutorContext, type RunLimits } from 
 import type { KeyGate } from '../gate/gate-server.ts';
 import { rootOf } from '../guidance.ts';
 import { modelOf, type OwnModel } from '../own-model.ts';
-import type { Abilities } from './abilities.ts';
-import { type Access, gateAccess, planAccess } from './access.ts';
+import type { CliCapabilities } from './abilities.ts';
+import { type ClaudeModelAccess, gateAccess, planAccess } from './access.ts';
 import { prepareSession } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
 
@@ -31,7 +31,7 @@ const usualCommandMs = 2 * 60_000;
 
 /** With these, the CLI takes further messages while it works, and says when the model gets them. */
 const hearing = ['--input-format', '--replay-user-messages'] as const;
-export const canHear = ({ knows }: Pick<Abilities, 'knows'>): boolean => hearing.every(knows);
+export const canHear = ({ knows }: Pick<CliCapabilities, 'knows'>): boolean => hearing.every(knows);
 
 /** A message for the CLI's standard input. */
 export const messageLine = (uuid: string, text: string): string => {
@@ -40,7 +40,7 @@ export const messageLine = (uuid: string, text: string): string => {
 };
 
 /** What one run of the CLI starts with. */
-export interface Start {
+export interface ClaudeLaunchOptions {
   readonly id: string;
   /** The conversation already exists, and `text` continues it. */
   readonly isResumed: boolean;
@@ -48,7 +48,7 @@ export interface Start {
 }
 
 /** The CLI to run, and how it gets to the model. */
-export interface Cli extends Pick<Abilities, 'knows'> {
+export interface ClaudeCli extends Pick<CliCapabilities, 'knows'> {
   readonly file: string;
   readonly settings: ClaudeCodeSettings;
   /** Null if the CLI uses a plan, which is its own affair. */
@@ -59,12 +59,16 @@ export interface Cli extends Pick<Abilities, 'knows'> {
   readonly contextTokens: number | null;
 }
 
-export interface ClaudeCommand extends Pick<Access, 'needs' | 'leave'> {
+export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'needs' | 'leave'> {
   readonly command: SupervisedCommand;
 }
 
 /** Creates fresh folders for the CLI and returns the command that runs it. */
-export async function claudeCommand(context: ExecutorContext, cli: Cli, start: Start): Promise<ClaudeCommand> {
+export async function claudeCommand(
+  context: ExecutorContext,
+  cli: ClaudeCli,
+  start: ClaudeLaunchOptions,
+): Promise<ClaudeCommand> {
   const { cwd, mark, sessionDir, specialist, limits, isConfined } = context;
   const { settings, gate, knows, isFree, contextTokens } = cli;
   const folder = await mkdtemp(join(context.folder, 'claude-'));
@@ -155,7 +159,10 @@ async function serversIn(...folders: readonly string[]): Promise<readonly string
 }
 
 /** The CLI finds skills in an added folder, whichever login it has. */
-async function personalOptions({ personal = noPersonal }: ExecutorContext, folder: string): Promise<Access['options']> {
+async function personalOptions(
+  { personal = noPersonal }: ExecutorContext,
+  folder: string,
+): Promise<ClaudeModelAccess['options']> {
   const [added, mcpFile] = [join(folder, 'personal'), join(folder, 'mcp.json')];
   await copySkills(personal, join(added, '.claude', 'skills'));
   const hasServers = Object.keys(personal.servers).length > 0;
@@ -166,7 +173,7 @@ async function personalOptions({ personal = noPersonal }: ExecutorContext, folde
   ];
 }
 
-interface Choices extends Pick<Abilities, 'knows'> {
+interface Choices extends Pick<CliCapabilities, 'knows'> {
   readonly model: string | null;
   readonly tools: readonly string[] | null;
   readonly disallowedTools: readonly string[];
@@ -176,7 +183,7 @@ interface Choices extends Pick<Abilities, 'knows'> {
   /** The CLI's own settings. As an argument, an agent cannot change them. */
   readonly settings: object;
   /** More options, which differ with the login. */
-  readonly options: Access['options'];
+  readonly options: ClaudeModelAccess['options'];
 }
 
 /**
@@ -184,7 +191,7 @@ interface Choices extends Pick<Abilities, 'knows'> {
  * prompt, so the CLI denies instead of asking. Partial messages distinguish a model that is writing a long file from a
  * stalled stream. Without a snapshot, a resumed session gets the specialist's prompt as it is now.
  */
-export function argumentsFor({ id, isResumed }: Start, choices: Choices): readonly string[] {
+export function argumentsFor({ id, isResumed }: ClaudeLaunchOptions, choices: Choices): readonly string[] {
   const { knows, model, tools, disallowedTools, systemFile, turns, costUsd, settings, options } = choices;
   const rules = (tools ?? defaultTools).filter((rule) => !disallowedTools.includes(toolOf(rule)));
   const ifKnown = (...option: readonly [name: string, ...values: string[]]) => (knows(option[0]) ? option : []);
@@ -215,7 +222,7 @@ const isBuiltIn = (rule: string): boolean => !rule.startsWith('mcp__');
 
 interface Surroundings {
   readonly tmp: string;
-  readonly access: Pick<Access, 'env'>;
+  readonly access: Pick<ClaudeModelAccess, 'env'>;
   readonly retries: number;
   readonly limits: Pick<RunLimits, 'idleMs'>;
 }

@@ -6,7 +6,7 @@ import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { type Driven, drive, type RunOutcome } from '../cli/driver.ts';
 import { declined, noted } from '../cli/output.ts';
-import { findProgram, type Program } from '../cli/program.ts';
+import { type AgentProgram, findProgram } from '../cli/program.ts';
 import { newerWarnings, unfit } from '../cli/version.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
 import { type Metered, meteredMessages } from '../gate/metered.ts';
@@ -14,13 +14,13 @@ import { priceFactor } from '../gate/own-account.ts';
 import { PriceList } from '../gate/prices.ts';
 import type { Refusals } from '../gate/refusals.ts';
 import { contextOf, isFree, objectionTo, ownModelText } from '../own-model.ts';
-import { type Abilities, AskedAbilities, claudeCode, refusedOption } from './abilities.ts';
-import { canHear, claudeCommand, messageLine, type Start } from './command.ts';
+import { AskedAbilities, type CliCapabilities, claudeCode, refusedOption } from './abilities.ts';
+import { type ClaudeLaunchOptions, canHear, claudeCommand, messageLine } from './command.ts';
 import { loginFor, loginText } from './login.ts';
 import { outcomeOf } from './outcome.ts';
 import { savedSession } from './session.ts';
-import { type ClaudeCodeSettings, isBilled, type Login } from './settings.ts';
-import { Transcript } from './transcript.ts';
+import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
+import { ClaudeTranscript } from './transcript.ts';
 
 const anthropicUrl = 'https://api.anthropic.com';
 
@@ -28,9 +28,9 @@ type OnEvent = (event: ExecutorEvent) => void;
 
 /** The CLI of this PC. */
 interface Cli {
-  readonly program: Program;
-  readonly abilities: Abilities;
-  readonly login: Login;
+  readonly program: AgentProgram;
+  readonly abilities: CliCapabilities;
+  readonly login: ClaudeLogin;
 }
 
 /** What all tries of one run share. */
@@ -54,7 +54,7 @@ export class ClaudeCodeExecutor implements Executor {
   readonly #abilities: AskedAbilities;
   readonly #warned = new Set<string>();
   /** The login as it was last found. */
-  #login: Login;
+  #login: ClaudeLogin;
 
   constructor(settings: ClaudeCodeSettings, prices = new PriceList()) {
     this.#settings = settings;
@@ -116,7 +116,7 @@ export class ClaudeCodeExecutor implements Executor {
     return { program, abilities, login };
   }
 
-  async #try(run: Run, start: Start): Promise<RunOutcome> {
+  async #try(run: Run, start: ClaudeLaunchOptions): Promise<RunOutcome> {
     const { program, abilities, login, paid, context, onEvent } = run;
     const settings = this.#settings;
     const { ownModel } = settings;
@@ -132,7 +132,7 @@ export class ClaudeCodeExecutor implements Executor {
     const { command, needs, leave } = await claudeCommand(context, cli, start);
     const input = canHear(abilities) ? await openHearing(context, start.text) : null;
     const fed = input === null ? command : { ...command, stdin: input.path };
-    const transcript = new Transcript(seenCwd, { isPlan: paid === null });
+    const transcript = new ClaudeTranscript(seenCwd, { isPlan: paid === null });
     const complaints = newComplaints();
     const refused = new AbortController();
     const exit = await runLimited(

@@ -6,7 +6,7 @@ import { parseAs } from '../../../base/parse-json.ts';
 import { run } from '../../../base/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { Unusable } from '../executor.ts';
-import { type ClaudeCodeSettings, isBilled, type Login, type OwnCli } from './settings.ts';
+import { type ClaudeCodeSettings, type ClaudeLogin, isBilled, type OwnCli } from './settings.ts';
 
 const statusSchema = z.object({
   loggedIn: z.boolean(),
@@ -34,7 +34,7 @@ export async function loginFor(
   settings: ClaudeCodeSettings,
   program: string,
   isFirst: boolean,
-): Promise<Login | Unusable> {
+): Promise<ClaudeLogin | Unusable> {
   const { login, keyHelper, platform, own } = settings;
   if (isBilled(login)) return login;
   if (platform !== null) return uncounted(`${platform} is set`, `unset ${platform}`);
@@ -67,7 +67,7 @@ const helperTtlMs = 5 * 60_000;
 async function helperLogin(
   { command, env }: NonNullable<ClaudeCodeSettings['keyHelper']>,
   { home }: OwnCli,
-): Promise<Login | Unusable> {
+): Promise<ClaudeLogin | Unusable> {
   const ask = async (): Promise<string | null> => {
     const { failed, stdout } = await run('/bin/sh', ['-c', command], { cwd: home, env });
     if (failed || stdout.trim() === '') return null;
@@ -89,7 +89,7 @@ async function helperLogin(
 }
 
 /** For people: the login that agents use here. */
-export function loginText(login: Login): string {
+export function loginText(login: ClaudeLogin): string {
   if (isBilled(login))
     return `with ${login.origin ?? (login.type === 'api-key' ? 'ANTHROPIC_API_KEY' : 'ANTHROPIC_AUTH_TOKEN')}`;
   return `with the plan ${login.type === 'plan' ? 'that `claude` is logged in to' : 'of CLAUDE_CODE_OAUTH_TOKEN'}`;

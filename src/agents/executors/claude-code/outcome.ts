@@ -5,16 +5,16 @@ import type { RunOutcome } from '../cli/driver.ts';
 import { failed, type RunLimits } from '../executor.ts';
 import { isDown, outage } from '../gate/refusals.ts';
 import type { ResultEvent } from './events.ts';
-import { isBilled, type Login } from './settings.ts';
-import type { Transcript } from './transcript.ts';
+import { type ClaudeLogin, isBilled } from './settings.ts';
+import type { ClaudeTranscript } from './transcript.ts';
 
-export interface Ended {
+export interface ClaudeExit {
   readonly exit: LimitedExit;
-  readonly transcript: Pick<Transcript, 'result' | 'apiError' | 'isLoginRefused' | 'planLimit'>;
+  readonly transcript: Pick<ClaudeTranscript, 'result' | 'apiError' | 'isLoginRefused' | 'planLimit'>;
   /** The last lines of standard error. */
   readonly complaints: readonly string[];
   readonly limits: RunLimits;
-  readonly login: Login;
+  readonly login: ClaudeLogin;
   /** When the API's own limit ends, according to its response headers. */
   readonly limitEnd: WallMs | null;
   readonly now: WallMs;
@@ -24,7 +24,7 @@ export interface Ended {
 const guessedPauseMs = 10 * 60_000;
 
 /** Interprets the end of a CLI run. Neither `subtype` nor exit code 0 without a result proves success. */
-export function outcomeOf(ended: Ended): RunOutcome {
+export function outcomeOf(ended: ClaudeExit): RunOutcome {
   const { exit, transcript, limits } = ended;
   const { result } = transcript;
   if (transcript.isLoginRefused) return loginRefused(ended);
@@ -42,7 +42,7 @@ export function outcomeOf(ended: Ended): RunOutcome {
   );
 }
 
-function outcomeOfError(result: ResultEvent, ended: Ended): RunOutcome {
+function outcomeOfError(result: ResultEvent, ended: ClaudeExit): RunOutcome {
   const { transcript, limits } = ended;
   const said = oneLine(result.result ?? result.errors.join('; '), 500);
   const status = result.api_error_status ?? null;
@@ -60,14 +60,14 @@ function outcomeOfError(result: ResultEvent, ended: Ended): RunOutcome {
   return failed(said === '' ? 'Claude Code failed and did not say why' : said);
 }
 
-function limited(said: string, { transcript: { planLimit }, limitEnd, now }: Ended): RunOutcome {
+function limited(said: string, { transcript: { planLimit }, limitEnd, now }: ClaudeExit): RunOutcome {
   const resetsAtSeconds = planLimit?.resetsAtSeconds ?? null;
   const told = resetsAtSeconds === null ? limitEnd : wallMs(Math.ceil(resetsAtSeconds * 1_000));
   return { type: 'quota', until: told ?? wallMs(now + guessedPauseMs), why: { code: 'usage-limit', said } };
 }
 
 /** A plan's login is read again for each run, so try again later. A key stays the same until the peer restarts. */
-function loginRefused({ login, transcript: { result }, now }: Ended): RunOutcome {
+function loginRefused({ login, transcript: { result }, now }: ClaudeExit): RunOutcome {
   const said = result?.result === undefined ? '401' : oneLine(result.result, 300);
   const until = login.type === 'plan' ? wallMs(now + guessedPauseMs) : null;
   return {

@@ -20,7 +20,7 @@ export type Plan =
   | { readonly type: 'plan' };
 
 /** How the CLI authenticates to the API, in the CLI's own order of preference. */
-export type Login = (Key & Named) | Plan;
+export type ClaudeLogin = (Key & Named) | Plan;
 
 interface Named {
   /** For people: where the key is from. Absent: its variable. */
@@ -95,7 +95,7 @@ function ownSettings({ CLAUDE_CONFIG_DIR: given, HOME: home }: Env) {
   }
 }
 
-function loginOf(env: Env): Login {
+function loginOf(env: Env): ClaudeLogin {
   if (env.ANTHROPIC_AUTH_TOKEN) return { type: 'auth-token', key: env.ANTHROPIC_AUTH_TOKEN };
   if (env.ANTHROPIC_API_KEY) return { type: 'api-key', key: env.ANTHROPIC_API_KEY };
   // Own servers need no key, and must not get the login of a plan.
@@ -121,4 +121,4 @@ function ownCli(env: Env): OwnCli {
 }
 
 /** Whether each call costs money. A plan is already paid for. */
-export const isBilled = (login: Login): login is Key & Named => 'key' in login;
+export const isBilled = (login: ClaudeLogin): login is Key & Named => 'key' in login;

@@ -15,7 +15,7 @@ const mostUses = 200;
 type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
 
 /** Reads the output of one CLI run. It turns lines into events for the peer and keeps what determines the outcome. */
-export class Transcript {
+export class ClaudeTranscript {
   /** The CLI's last event. */
   result: ResultEvent | null = null;
   /** Why the API has failed for good, as the CLI names it: `authentication_failed`, `billing_error`, `rate_limit`, … */

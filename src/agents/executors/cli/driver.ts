@@ -6,7 +6,7 @@ import { outage } from '../gate/refusals.ts';
 import { noted } from './output.ts';
 
 /** What one start of an agent's program begins with. */
-export interface Start {
+export interface LaunchOptions {
   /** The conversation that `text` continues; null for a new one. */
   readonly resumed: string | null;
   readonly text: string;
@@ -27,7 +27,7 @@ export interface Driven {
   /** The id of the conversation in the session's folder. */
   savedSession(): Promise<string | null>;
   /** Starts the program once. The context's time limit is what is left. */
-  start(start: Start, context: ExecutorContext): Promise<RunOutcome>;
+  start(start: LaunchOptions, context: ExecutorContext): Promise<RunOutcome>;
 }
 
 const goOnText = 'The connection to the model was lost for a while. Go on with your task.';
@@ -42,8 +42,8 @@ export async function drive(
   onEvent: (event: ExecutorEvent) => void,
 ): Promise<ExecutorOutcome> {
   const { prompt, followUp, limits, signal } = context;
-  const whole: Start = { resumed: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
-  const continuing = async (text: string | null): Promise<Start> => {
+  const whole: LaunchOptions = { resumed: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
+  const continuing = async (text: string | null): Promise<LaunchOptions> => {
     const resumed = text === null ? null : await agent.savedSession();
     return resumed === null || text === null ? whole : { resumed, text };
   };

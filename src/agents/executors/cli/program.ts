@@ -6,7 +6,7 @@ import type { Unusable } from '../executor.ts';
 import type { Product } from './version.ts';
 
 /** An agent's CLI as installed on this PC. */
-export interface Program {
+export interface AgentProgram {
   /** An absolute path without symbolic links. */
   readonly file: string;
   /** Absolute paths that the CLI needs to run: its own folder and, for a script, its package and Node. */
@@ -23,7 +23,7 @@ export interface ProgramPlace {
 export async function findProgram(
   { name, program, variable, install }: Product,
   { path, searchPath }: ProgramPlace,
-): Promise<Program | Unusable> {
+): Promise<AgentProgram | Unusable> {
   const found = path ?? (await programIn(searchPath.split(delimiter), program));
   const file = found === null ? null : await programBehind(found, program, searchPath);
   if (file === null || !(await isProgram(file))) {

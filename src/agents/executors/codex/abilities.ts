@@ -16,13 +16,13 @@ export const codex: Product = {
 /** An agent cannot work without these. */
 const needed = ['--json', '--cd', '--skip-git-repo-check'];
 
-export interface Version {
+export interface CodexVersion {
   /** `0.177.3` */
   readonly version: string;
 }
 
 /** Asks the CLI for its version and options. */
-export async function askVersion(file: string, { home: cwd, env }: OwnCodex): Promise<Version | Unusable> {
+export async function askVersion(file: string, { home: cwd, env }: OwnCodex): Promise<CodexVersion | Unusable> {
   const ask = (...args: string[]) => run(file, args, { cwd, env });
   const [told, help] = await Promise.all([ask('--version'), ask('exec', '--help')]);
   const version = versionIn(codex, file, told);

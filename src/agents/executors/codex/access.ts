@@ -7,7 +7,7 @@ import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';
 
 /** How one run of the CLI gets to the model. */
-export interface Access {
+export interface CodexModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly config: Readonly<Record<string, TomlValue>>;
   readonly needs: Pick<Needs, 'hosts' | 'login'>;
@@ -17,7 +17,7 @@ const passVariable = 'ISSUE_MESH_PASS';
 const provider = 'issue-mesh';
 
 /** The agent gets the gate's pass in place of the key. */
-export const gateAccess = ({ url, pass }: Pick<KeyGate, 'url' | 'pass'>): Access => ({
+export const gateAccess = ({ url, pass }: Pick<KeyGate, 'url' | 'pass'>): CodexModelAccess => ({
   env: { [passVariable]: pass },
   config: {
     model_provider: provider,
@@ -44,7 +44,7 @@ const openAi = ['chatgpt.com', 'auth.openai.com'];
 export async function ownAccess(
   { own, chatGptUrl }: Pick<CodexSettings, 'own' | 'chatGptUrl'>,
   folder: string,
-): Promise<Access> {
+): Promise<CodexModelAccess> {
   await symlink(join(own.folder, loginFile), join(folder, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
   const login = { folder: own.folder, file: loginFile, variables: [], replaced: {}, usesUserShell: true, names };

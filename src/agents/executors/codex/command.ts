@@ -3,30 +3,30 @@ import { join, relative } from 'node:path';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, type McpServer, noPersonal } from '../../specialists/personal.ts';
-import type { Start } from '../cli/driver.ts';
+import type { LaunchOptions } from '../cli/driver.ts';
 import type { ExecutorContext } from '../executor.ts';
 import { repositoryGuidance, rootOf } from '../guidance.ts';
-import type { Access } from './access.ts';
+import type { CodexModelAccess } from './access.ts';
 import { modelFor } from './model.ts';
 import { prepareSession } from './session.ts';
 import { type TomlValue, tomlText } from './toml.ts';
 
-export interface Cli {
+export interface CodexCli {
   readonly file: string;
   /** Whether the CLI can confine the agent's commands here by itself. */
   readonly hasSandbox: boolean;
   /** For specialists that name no model. Default: the CLI chooses. */
   readonly model?: string | undefined;
   /** Prepares the CLI's access to the model, given its own folder. */
-  readonly access: (folder: string) => Promise<Access>;
+  readonly access: (folder: string) => Promise<CodexModelAccess>;
 }
 
 /** Creates a fresh folder for the CLI and returns the command that runs it. */
 export async function codexCommand(
   context: ExecutorContext,
-  cli: Cli,
-  { resumed, text }: Start,
-): Promise<{ readonly command: SupervisedCommand; readonly needs: Access['needs'] }> {
+  cli: CodexCli,
+  { resumed, text }: LaunchOptions,
+): Promise<{ readonly command: SupervisedCommand; readonly needs: CodexModelAccess['needs'] }> {
   const { cwd, mark, sessionDir, isConfined } = context;
   const folder = await mkdtemp(join(context.folder, 'codex-'));
   const [home, tmp, stdin] = ['home', 'tmp', 'prompt.txt'].map((name) => join(folder, name)) as [
@@ -71,7 +71,7 @@ export const argumentsFor = (cwd: string, resumed: string | null): readonly stri
  */
 async function configFor(
   { specialist, cwd, seenCwd, personal = noPersonal }: ExecutorContext,
-  cli: Cli,
+  cli: CodexCli,
   isTrusted: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
   const model = modelFor(specialist.model) ?? cli.model ?? null;

@@ -3,22 +3,22 @@ import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
 import { Asked } from '../cli/asked.ts';
-import { type Driven, drive, type RunOutcome, type Start } from '../cli/driver.ts';
+import { type Driven, drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
 import { declined, noted, planUsed } from '../cli/output.ts';
-import type { Program } from '../cli/program.ts';
+import type { AgentProgram } from '../cli/program.ts';
 import { newerWarnings } from '../cli/version.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
 import type { KeyGate } from '../gate/gate-server.ts';
 import { metered } from '../gate/metered.ts';
 import { PriceList } from '../gate/prices.ts';
 import { isFree } from '../own-model.ts';
-import { askVersion, codex, type Version } from './abilities.ts';
+import { askVersion, type CodexVersion, codex } from './abilities.ts';
 import { gateAccess, ownAccess } from './access.ts';
 import { codexCommand } from './command.ts';
 import { loginFor, noKey } from './login.ts';
 import { modelFor } from './model.ts';
 import { outcomeOf, quotaOf } from './outcome.ts';
-import { Transcript } from './output/transcript.ts';
+import { CodexTranscript } from './output/transcript.ts';
 import { findCodex } from './program.ts';
 import { ResponsesApi } from './responses-api.ts';
 import { savedSession } from './session.ts';
@@ -28,8 +28,8 @@ import { type CodexLogin, type CodexSettings, loginText } from './settings.ts';
 type OnEvent = (event: ExecutorEvent) => void;
 
 /** The CLI of this PC, and how it logs in. */
-interface Cli extends Version {
-  readonly program: Program;
+interface Cli extends CodexVersion {
+  readonly program: AgentProgram;
   readonly login: CodexLogin;
 }
 
@@ -54,7 +54,7 @@ export class CodexExecutor implements Executor {
   isPrepaid = false;
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
-  readonly #version: Asked<Version>;
+  readonly #version: Asked<CodexVersion>;
   readonly #warned = new Set<string>();
 
   constructor(settings: CodexSettings, prices = new PriceList()) {
@@ -108,12 +108,12 @@ export class CodexExecutor implements Executor {
   }
 
   /** Without the peer's sandbox, the CLI's own confines the agent, if it works here. */
-  async #hasSandbox({ file }: Program): Promise<boolean> {
+  async #hasSandbox({ file }: AgentProgram): Promise<boolean> {
     const { home: cwd, env } = this.#settings.own;
     return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
   }
 
-  async #try(run: Run, start: Start): Promise<RunOutcome> {
+  async #try(run: Run, start: LaunchOptions): Promise<RunOutcome> {
     const { program, login, paid, hasSandbox, context, onEvent } = run;
     const { limits, signal, confine, seenCwd, sessionDir } = context;
     const before = start.resumed === null ? null : savedSession(sessionDir);
@@ -125,7 +125,7 @@ export class CodexExecutor implements Executor {
       { file: program.file, hasSandbox, access, model: login.type === 'api-key' ? login.model : undefined },
       start,
     );
-    const transcript = new Transcript(seenCwd);
+    const transcript = new CodexTranscript(seenCwd);
     const complaints = newComplaints();
     const over = new AbortController();
     const follow = (): boolean => {

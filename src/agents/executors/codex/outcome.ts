@@ -4,14 +4,14 @@ import { cutShort, type LimitedExit, lastOutput } from '../../../sandbox/limits/
 import type { RunOutcome } from '../cli/driver.ts';
 import { type ExecutorOutcome, failed, type RunLimits } from '../executor.ts';
 import { isDown, outage } from '../gate/refusals.ts';
-import type { Transcript } from './output/transcript.ts';
+import type { CodexTranscript } from './output/transcript.ts';
 import type { ApiAnswer } from './responses-api.ts';
 import type { SessionLog } from './session-log.ts';
 import type { CodexLogin } from './settings.ts';
 
-export interface Ended {
+export interface CodexExit {
   readonly exit: LimitedExit;
-  readonly transcript: Pick<Transcript, 'end' | 'lastMessage' | 'hasBegun'>;
+  readonly transcript: Pick<CodexTranscript, 'end' | 'lastMessage' | 'hasBegun'>;
   /** Null if the CLI has recorded nothing. */
   readonly log: Pick<SessionLog, 'reason' | 'resetsAtS'> | null;
   /** What the API has refused, as the gate saw it; null with the CLI's own login. */
@@ -30,7 +30,7 @@ const guessedPauseMs = 10 * 60_000;
 const longestWaitS = 120;
 
 /** Interprets the end of a CLI run. */
-export function outcomeOf(ended: Ended): RunOutcome {
+export function outcomeOf(ended: CodexExit): RunOutcome {
   const { exit, transcript, limits, isResumed } = ended;
   const { end } = transcript;
   const refused = end?.type === 'completed' ? null : refusalOf(ended);
@@ -47,11 +47,11 @@ export function outcomeOf(ended: Ended): RunOutcome {
 }
 
 /** What the API has refused, if that ended the run. */
-const refusalOf = (ended: Ended): RunOutcome | null =>
+const refusalOf = (ended: CodexExit): RunOutcome | null =>
   ended.login.type === 'api-key' ? refusalOfKey(ended) : refusalOfLogin(ended);
 
 /** Only the gate's word counts: the agent can write whatever it wants to the CLI's output and session. */
-function refusalOfKey(ended: Ended): RunOutcome | null {
+function refusalOfKey(ended: CodexExit): RunOutcome | null {
   const { refusal, now } = ended;
   if (refusal === null) return null;
   const quota = quotaOf(refusal, now);
@@ -84,7 +84,7 @@ export function quotaOf(answer: ApiAnswer, now: WallMs): ExecutorOutcome | null 
 }
 
 /** The CLI names the reason in its session. It calls the API itself, so nobody else knows. */
-function refusalOfLogin(ended: Ended): RunOutcome | null {
+function refusalOfLogin(ended: CodexExit): RunOutcome | null {
   const { log, now } = ended;
   if (log === null || log.reason === null) return null;
   const { name, status } = log.reason;
@@ -109,7 +109,7 @@ const passing = new Set([
 /** The others may be due to what the agent asks. */
 const outOfService = new Set(['server_overloaded', 'http_connection_failed']);
 
-const again = (ended: Ended, isDown: boolean, afterMs = 0): RunOutcome => ({
+const again = (ended: CodexExit, isDown: boolean, afterMs = 0): RunOutcome => ({
   type: 'again',
   reason: saidIn(ended),
   afterMs,
@@ -117,7 +117,7 @@ const again = (ended: Ended, isDown: boolean, afterMs = 0): RunOutcome => ({
 });
 
 /** The CLI has its own words for errors of the API. Those of the API say more. */
-function saidIn({ transcript: { end }, refusal }: Ended): string {
+function saidIn({ transcript: { end }, refusal }: CodexExit): string {
   const said = refusal?.message || (end?.type === 'failed' ? end.said : '');
   return oneLine(said, 500) || 'Codex failed and did not say why';
 }

@@ -1,11 +1,11 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { findProgram, type Program, type ProgramPlace } from '../cli/program.ts';
+import { type AgentProgram, findProgram, type ProgramPlace } from '../cli/program.ts';
 import type { Unusable } from '../executor.ts';
 import { codex } from './abilities.ts';
 
 /** The CLI as installed on this PC. */
-export async function findCodex(settings: ProgramPlace): Promise<Program | Unusable> {
+export async function findCodex(settings: ProgramPlace): Promise<AgentProgram | Unusable> {
   const program = await findProgram(codex, settings);
   if ('problem' in program) return program;
   const packages = await Promise.all(program.readable.map(packagesBeside));

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { parseAs } from '../../../base/parse-json.ts';
 import { epochSeconds, tokenCount } from '../figures.ts';
-import { eventReader, type Listener, type Telling } from '../gate/answer-usage.ts';
+import { eventReader, type ResponseObserver, type Telling } from '../gate/answer-usage.ts';
 import type { GateWatch } from '../gate/api-call.ts';
 import type { Dialect } from '../gate/key-gate.ts';
 
@@ -67,7 +67,7 @@ export class ResponsesApi implements Dialect {
   };
 
   /** A stream reports its usage only in its last event. Any other answer is estimated. */
-  readonly listen = (_: string, { tell, usageOf, estimate }: Telling): Listener => {
+  readonly listen = (_: string, { tell, usageOf, estimate }: Telling): ResponseObserver => {
     let isTold = false;
     const hear = eventReader(maxEvent, ({ event, data }) => {
       if (event === 'response.failed') {

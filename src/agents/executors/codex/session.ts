@@ -11,13 +11,13 @@ const folderIn = (sessionDir: string): string => join(sessionDir, 'sessions');
 /** Ids are checked because they come from another PC and end up on a command line. */
 const conversation = /^rollout-[\dT-]{19}-([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\.jsonl$/;
 
-export interface SavedSession {
+export interface CodexSession {
   readonly id: string;
   readonly file: string;
 }
 
 /** The conversation to continue; null if there is none. */
-export function savedSession(sessionDir: string): SavedSession | null {
+export function savedSession(sessionDir: string): CodexSession | null {
   const folder = folderIn(sessionDir);
   const names = globSync('*/*/*/*.jsonl', { cwd: folder });
   const [first] = names

@@ -5,7 +5,7 @@ import { type ApiUsage, apiUsageSchema, modelSchema, updated } from './api-usage
 import type { Usage } from './usage.ts';
 
 /** Reads an answer of the API while it is passed on to the agent. Never throws, whatever the content. */
-export interface Listener {
+export interface ResponseObserver {
   hear(chunk: Buffer): void;
   /**
    * The answer is over. `mostOutput` is the most tokens that can have been written, in case the answer did not report a
@@ -33,13 +33,16 @@ export interface Telling {
 }
 
 /** Reports a call's usage each time the answer does. At the end, it estimates whatever the answer did not report. */
-export function usageListener(contentType: string, telling: Telling): Listener {
+export function usageListener(contentType: string, telling: Telling): ResponseObserver {
   if (contentType.startsWith('text/event-stream')) return streamListener(telling);
   return contentType.startsWith('application/json') ? bodyListener(telling) : estimatingListener(telling);
 }
 
 /** Calls `onEvent` for each server-sent event in the chunks that it is given. Skips events that are too long. */
-export function eventReader(maxBufferSize: number, onEvent: (event: EventSourceMessage) => void): Listener['hear'] {
+export function eventReader(
+  maxBufferSize: number,
+  onEvent: (event: EventSourceMessage) => void,
+): ResponseObserver['hear'] {
   const decoder = new TextDecoder();
   const parser = createParser({
     maxBufferSize,
@@ -51,7 +54,7 @@ export function eventReader(maxBufferSize: number, onEvent: (event: EventSourceM
   return (chunk) => parser.feed(decoder.decode(chunk, { stream: true }));
 }
 
-function streamListener({ tell, usageOf, estimate }: Telling): Listener {
+function streamListener({ tell, usageOf, estimate }: Telling): ResponseObserver {
   let message: Message | null = null;
   let isTold = false;
   const begin = (told: Message | undefined): void => {
@@ -80,7 +83,7 @@ function streamListener({ tell, usageOf, estimate }: Telling): Listener {
   return { hear, end };
 }
 
-function bodyListener({ tell, usageOf, estimate }: Telling): Listener {
+function bodyListener({ tell, usageOf, estimate }: Telling): ResponseObserver {
   let chunks: Buffer[] = [];
   let length = 0;
   return {
@@ -100,7 +103,7 @@ function bodyListener({ tell, usageOf, estimate }: Telling): Listener {
  * For answers that the gate cannot read. They have another content type, or are compressed although it never asks for
  * that.
  */
-const estimatingListener = ({ tell, estimate }: Telling): Listener => ({
+const estimatingListener = ({ tell, estimate }: Telling): ResponseObserver => ({
   hear: () => {},
   end: (mostOutput) => tell(estimate(mostOutput)),
 });

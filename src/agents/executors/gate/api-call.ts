@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type EnvHttpProxyAgent, request as send } from 'undici';
-import type { Listener, Telling } from './answer-usage.ts';
+import type { ResponseObserver, Telling } from './answer-usage.ts';
 import type { Estimate } from './estimate.ts';
 import { answerHeaders, gateHeader } from './gate-headers.ts';
 import type { MeteredCall } from './meter.ts';
@@ -35,7 +35,7 @@ export interface ApiCall {
   /** Aborted when the gate stops waiting for calls under way. */
   readonly signal: AbortSignal;
   /** Reads the usage from an answer of the model. */
-  readonly listen: (contentType: string, telling: Telling) => Listener;
+  readonly listen: (contentType: string, telling: Telling) => ResponseObserver;
 }
 
 /**
@@ -101,7 +101,7 @@ const noConnection: ReadonlySet<string> = new Set([
 async function handOver(
   answer: AsyncIterable<Buffer>,
   response: ServerResponse,
-  listener: Listener | null,
+  listener: ResponseObserver | null,
   caller: Caller,
 ) {
   // If the answer breaks off, this loop throws and the agent's answer breaks off too.
@@ -144,7 +144,7 @@ function listenerFor(
   status: number,
   headers: GateAnswer['headers'],
   { watch = () => {}, cost, listen }: ApiCall,
-): Listener | null {
+): ResponseObserver | null {
   watch({ status, headers, text: '' });
   if (status >= 400) return textListener((text) => watch({ status, headers, text }));
   if (cost === null || status < 200 || status > 299) return null;
@@ -156,7 +156,7 @@ function listenerFor(
   });
 }
 
-function textListener(tell: (text: string) => void): Listener {
+function textListener(tell: (text: string) => void): ResponseObserver {
   let text = '';
   return {
     hear: (chunk) => {

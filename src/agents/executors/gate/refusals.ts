@@ -26,7 +26,7 @@ export const outage = (reason: string): Quota => ({
  * The API has refused a call because of this PC's login, credit or rate limit. `until` is null if the API does not say
  * when that ends.
  */
-export interface Refusal {
+export interface RefusedCall {
   readonly until: WallMs | null;
 }
 
@@ -48,7 +48,7 @@ const noMoney = [
 ];
 
 /** Recognizes the error message of an account that is out of credit or at its limit; null for any other message. */
-export function creditRefusal(message: string, now: WallMs): Refusal | null {
+export function creditRefusal(message: string, now: WallMs): RefusedCall | null {
   const told = noMoney.flatMap((one) => one.exec(message) ?? []);
   if (told.length === 0) return null;
   const [, day, time] = told;
@@ -71,7 +71,7 @@ const errorSchema = z.object({
 const errorIn = (text: string) => parseAs(errorSchema, text);
 
 /** Null if the answer is not a refusal. */
-export function refusalOf({ status, headers, text }: GateAnswer, now: WallMs): Refusal | null {
+export function refusalOf({ status, headers, text }: GateAnswer, now: WallMs): RefusedCall | null {
   switch (status) {
     case 400:
       return creditRefusal(errorIn(text)?.error.message ?? '', now);
@@ -120,7 +120,7 @@ function secondsIn(header: GateAnswer['headers'][string]): number | null {
  * a single task could otherwise put every peer out of service in turn.
  */
 export class Refusals {
-  #last: Refusal | null = null;
+  #last: RefusedCall | null = null;
   /** Whether the last answer was that the API is out of service. */
   #isDown = false;
 

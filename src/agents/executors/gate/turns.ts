@@ -1,5 +1,5 @@
 /** A call of the model that has begun. */
-export interface Turn {
+export interface ModelCall {
   /** The most that the call may still cost, besides what has been counted already, in USD. */
   leave(mostUsd: number): void;
   end(): void;
@@ -7,7 +7,7 @@ export interface Turn {
 
 interface Waiting {
   readonly mostUsd: number;
-  readonly begin: (turn: Turn) => void;
+  readonly begin: (turn: ModelCall) => void;
 }
 
 /**
@@ -25,8 +25,8 @@ export class Turns {
   }
 
   /** Resolves once a call that may cost up to `mostUsd` may begin. */
-  take(mostUsd: number): Promise<Turn> {
-    const { promise, resolve } = Promise.withResolvers<Turn>();
+  take(mostUsd: number): Promise<ModelCall> {
+    const { promise, resolve } = Promise.withResolvers<ModelCall>();
     this.#waiting.push({ mostUsd, begin: resolve });
     this.#next();
     return promise;
@@ -44,7 +44,7 @@ export class Turns {
     return this.#underWay.size === 0 || others + mostUsd <= this.#leftUsd();
   }
 
-  #begin(mostUsd: number): Turn {
+  #begin(mostUsd: number): ModelCall {
     const call = { mostUsd };
     this.#underWay.add(call);
     return {

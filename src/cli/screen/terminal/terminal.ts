@@ -13,13 +13,13 @@ const [hold, release] = ['\x1b[?2026h', '\x1b[?2026l'];
 /** How long an escape character may be the first of a longer key, as over a slow connection. Node's own is 500. */
 const escapeMs = 50;
 
-export interface Abilities {
+export interface TerminalCapabilities {
   readonly hasColour: boolean;
   readonly hasUnicode: boolean;
 }
 
 /** By the variables of the locale, in their order. Without any, a terminal of today takes UTF-8. */
-export function abilitiesOf({ NO_COLOR, LC_ALL, LC_CTYPE, LANG }: NodeJS.Dict<string>): Abilities {
+export function abilitiesOf({ NO_COLOR, LC_ALL, LC_CTYPE, LANG }: NodeJS.Dict<string>): TerminalCapabilities {
   const locale = LC_ALL || LC_CTYPE || LANG || 'UTF-8';
   return { hasColour: !NO_COLOR, hasUnicode: /utf-?8/i.test(locale) };
 }
@@ -28,12 +28,12 @@ export function abilitiesOf({ NO_COLOR, LC_ALL, LC_CTYPE, LANG }: NodeJS.Dict<st
 export class Terminal {
   readonly #input: ReadStream;
   readonly #output: WriteStream;
-  readonly #abilities: Abilities;
+  readonly #abilities: TerminalCapabilities;
   #isOpen = false;
   /** What the terminal shows. */
   #shown: readonly string[] = [];
 
-  constructor(input: ReadStream, output: WriteStream, abilities: Abilities) {
+  constructor(input: ReadStream, output: WriteStream, abilities: TerminalCapabilities) {
     [this.#input, this.#output, this.#abilities] = [input, output, abilities];
     emitKeypressEvents(input, { escapeCodeTimeout: escapeMs } as unknown as Interface);
   }

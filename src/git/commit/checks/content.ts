@@ -1,6 +1,6 @@
 import { allEnded } from '../../../base/all-ended.ts';
 import type { Complaint } from '../complaint.ts';
-import type { Committed, SnapshotRequest } from '../snapshot.ts';
+import type { CommittedWork, SnapshotRequest } from '../snapshot.ts';
 import type { Staged } from '../staging/stage.ts';
 import { findLeaks } from './leaks.ts';
 import { isAttributes, largeFiles, lfsChanges } from './lfs.ts';
@@ -8,7 +8,7 @@ import { isAttributes, largeFiles, lfsChanges } from './lfs.ts';
 /** Finds what must not be published, or cannot be, in a new commit. Null if there is nothing of the kind. */
 export async function complaintAboutContent(
   request: SnapshotRequest,
-  { commit, parents }: Committed,
+  { commit, parents }: CommittedWork,
   { inBase, files }: Pick<Staged, 'inBase' | 'files'>,
 ): Promise<Complaint | null> {
   const { publishDir: gitDir, scratch, lent, isOnGitHub, signal } = request;

@@ -8,7 +8,7 @@ import { type IndexFile, type StagedFile, stagedFilesIn, writeFiles } from './in
 import { untouchedSince } from './unmodified.ts';
 
 /** The commit that the agent's index belongs to. */
-export interface Start {
+export interface IndexBase {
   /** The tree of HEAD. */
   readonly tree: string;
   /** HEAD is the base, perhaps amended, or a descendant. Files that the index lacks were then removed by the agent. */
@@ -19,7 +19,12 @@ export interface Start {
 const maxIndexBytes = 1024 ** 3;
 
 /** Copies the agent's index to the peer's own, or creates one from the agent's last commit. Returns its files. */
-export async function takeIndex(request: WorkRequest, start: Start, inBase: readonly IndexFile[], index: GitOptions) {
+export async function takeIndex(
+  request: WorkRequest,
+  start: IndexBase,
+  inBase: readonly IndexFile[],
+  index: GitOptions,
+) {
   const agents = await copyIndex(request, index);
   if (agents === null) await git(['read-tree', start.tree], index);
   const files = agents ?? (await stagedFilesIn(index));

@@ -3,9 +3,9 @@ import { readPlainFile } from '../../../base/files/plain-file.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { holds, line, separated } from '../../git-answers.ts';
 import { readHead } from '../clone-refs.ts';
-import type { History } from '../history.ts';
+import type { BranchHistory } from '../history.ts';
 import { inPublish, type WorkRequest } from '../import.ts';
-import { clearFlags, type Start, stagedModes, takeIndex } from './agent-index.ts';
+import { clearFlags, type IndexBase, stagedModes, takeIndex } from './agent-index.ts';
 import { takeCaseRenames } from './case-renames.ts';
 import { writtenInUtf8 } from './encodings.ts';
 import { trustExactTimes, trustFiles } from './exact-times.ts';
@@ -47,7 +47,7 @@ const maxExcludeBytes = 1024 ** 2;
  */
 export async function stage(
   request: WorkRequest,
-  start: Start & { readonly history: History },
+  start: IndexBase & { readonly history: BranchHistory },
   env: Record<string, string>,
 ): Promise<Staged> {
   const { clone, scratch, base } = request;
@@ -128,7 +128,7 @@ async function addAll(
 }
 
 /** The commits of the submodules. After a merge, a commit is the other side's if only that side has changed it. */
-async function submodulesIn(inBase: readonly IndexFile[], { parents }: History, options: GitOptions) {
+async function submodulesIn(inBase: readonly IndexFile[], { parents }: BranchHistory, options: GitOptions) {
   const [base, ...others] = parents;
   const submodules = gitlinksIn(inBase);
   for (const merged of others) {

@@ -1,7 +1,7 @@
 import { conventionalTitle } from '../../text/conventional.ts';
-import type { Check, FailedCheck } from '../open-pull.ts';
+import type { FailedCheck, PullCheck } from '../open-pull.ts';
 import { type ChecksNeed, checksNeedOf, type Known } from '../pull-to-task.ts';
-import { type Action, ask, namesOf, once, type Step, say, type View, wait } from './state.ts';
+import { ask, namesOf, once, type PlanInput, type PullAction, type PullStep, say, wait } from './state.ts';
 import { missingIn } from './waits.ts';
 
 /** How long GitHub may take to show that a check runs again. */
@@ -16,11 +16,11 @@ export interface Fixable {
 }
 
 /** Narrows failed checks down to those that a commit can fix. Null if there are none, and people know that. */
-export function triage(view: View, need: ChecksNeed): Step | Fixable | null {
+export function triage(view: PlanInput, need: ChecksNeed): PullStep | Fixable | null {
   const { pull, memory } = view;
   const aboutBase = ask(view, 'baseChecks', pull.base, 0);
   if (aboutBase !== null) return aboutBase;
-  const isOnBase = ({ name }: Check): boolean =>
+  const isOnBase = ({ name }: PullCheck): boolean =>
     memory.answers.baseChecks?.value.some((one) => one.name === name && one.state === 'failed') === true;
   const failed = need.failed.filter((check) => !isOnBase(check));
   const alsoOnBase = need.failed.filter(isOnBase).map(({ name }) => name);
@@ -40,7 +40,7 @@ export function triage(view: View, need: ChecksNeed): Step | Fixable | null {
 }
 
 /** Carries out an action that makes checks run again, and gives GitHub time to show that. */
-function andWait({ memory, now }: View, action: Action): Step | null {
+function andWait({ memory, now }: PlanInput, action: PullAction): PullStep | null {
   const done = memory.done.find(({ id }) => id === action.id);
   if (done === undefined) return action;
   return done.outcome === 'changed' && now - done.at < restartMs ? wait : null;
@@ -61,7 +61,7 @@ function obstacleOf({ name, step, says, log, hasNoSteps }: FailedCheck): string 
 }
 
 /** What to do about a check that no commit can fix. */
-function withoutCommit(view: View, failure: FailedCheck): Step | null {
+function withoutCommit(view: PlanInput, failure: FailedCheck): PullStep | null {
   const obstacle = obstacleOf(failure);
   if (obstacle === null) return null;
   const { name, says, log, annotations } = failure;
@@ -78,7 +78,7 @@ function withoutCommit(view: View, failure: FailedCheck): Step | null {
   return fix ?? say(view, `no commit fixes the ${obstacle}`, `${namesOf([name])} ${why}.`);
 }
 
-function baseText({ pull: { base }, rules }: View, names: readonly string[]): string {
+function baseText({ pull: { base }, rules }: PlanInput, names: readonly string[]): string {
   const isBlocking = names.some((name) => rules.checks.has(name));
   const more = isBlocking ? ` GitHub merges nothing until \`${base}\` is fixed, because this check is required.` : '';
   const verb = names.length === 1 ? 'fails' : 'fail';
@@ -89,7 +89,7 @@ function baseText({ pull: { base }, rules }: View, names: readonly string[]): st
  * What to do after the merge queue has removed a pull request. Checks that fail only in the queue are fixed like others,
  * once for each head commit.
  */
-export function afterRemoval(view: View, known: Known): Step | ChecksNeed | null {
+export function afterRemoval(view: PlanInput, known: Known): PullStep | ChecksNeed | null {
   const { pull, queue, memory, seesAllChecks } = view;
   if (queue.type !== 'removed') return null;
   const question = ask(view, 'removal', `${queue.event} ${pull.head}`, removalMs);

@@ -4,9 +4,9 @@ import { isOwnComment } from '../../text/replies.ts';
 import type { LineComment, OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { Known } from '../pull-to-task.ts';
-import type { View } from './state.ts';
+import type { PlanInput } from './state.ts';
 
-export function knownOf({ pull, own, tasks, writers, continuedAt, memory, now }: View): Known {
+export function knownOf({ pull, own, tasks, writers, continuedAt, memory, now }: PlanInput): Known {
   const since = continuedAt ?? wallMs(0);
   const wasStopped = (key: TaskKey): boolean =>
     tasks.some((one) => one.key === key && one.cancelledAt !== null && one.cancelledAt < since);
@@ -31,7 +31,7 @@ function redCommitsIn(tasks: readonly FollowUpTask[], head: CommitId): number {
 }
 
 /** The pull request without the comments that people have dealt with themselves. */
-export function unsettled(view: View): OpenPull {
+export function unsettled(view: PlanInput): OpenPull {
   const { pull, own, memory } = view;
   const resolved = memory.answers.conversations?.value?.resolved;
   // The author of an adopted pull request answers reviewers, too.
@@ -50,7 +50,7 @@ export function unsettled(view: View): OpenPull {
  * A reply answers only what its agent has read. If a reviewer wrote more while the agent worked, the reply moves before
  * that comment, which then still needs an answer. The key of a task names the newest comment that it has read.
  */
-function inReadingOrder({ pull, tasks }: View, thread: number, comments: readonly LineComment[]) {
+function inReadingOrder({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
   const sorted = comments.toSorted((a, b) => a.id - b.id);
   const newest = tasks
     .filter(({ threads, cancelledAt }) => cancelledAt === null && threads?.includes(thread))

@@ -1,29 +1,29 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { plan } from './plan.ts';
 import {
-  type Action,
+  type ActionResult,
   type Answers,
   afterAction,
   afterAnswer,
   afterPoll,
-  type Memory,
-  type Outcome,
+  type PullAction,
+  type PullCache,
+  type PullSnapshot,
   type Question,
-  type Snapshot,
 } from './state.ts';
 
 /** The only way from a plan to GitHub and the mesh. What throws is planned again at the next poll. */
-export interface Driver {
+export interface PlanRunner {
   answer(question: Question): Promise<Answers[keyof Answers]>;
-  perform(action: Action): Promise<Outcome>;
+  perform(action: PullAction): Promise<ActionResult>;
 }
 
 /** Carries out one poll's steps, and keeps each result in `record` at once. Returns whether the pull request rests. */
 export async function carryOut(
-  snapshot: Snapshot,
-  record: { memory: Memory },
+  snapshot: PullSnapshot,
+  record: { memory: PullCache },
   now: WallMs,
-  driver: Driver,
+  driver: PlanRunner,
 ): Promise<boolean> {
   record.memory = afterPoll(record.memory, snapshot.pull, now);
   for (;;) {

@@ -5,14 +5,23 @@ import { topicOf } from '../pull-mesh.ts';
 import { hasGivenUp, type Known, type Need, needOf, sourceOf } from '../pull-to-task.ts';
 import { afterRemoval, triage } from './checks.ts';
 import { knownOf, unsettled } from './known.ts';
-import { type Action, type Memory, once, type Snapshot, type Step, say, type View, wait } from './state.ts';
+import {
+  once,
+  type PlanInput,
+  type PullAction,
+  type PullCache,
+  type PullSnapshot,
+  type PullStep,
+  say,
+  wait,
+} from './state.ts';
 import { askForConversations, askForWaits, isHeadNew, missingIn, openConversations, waitsOf } from './waits.ts';
 
 /** Without a limit, a service that reviews every new commit would cause costs for ever. */
 const maxFollowUps = 20;
 
 /** The next step for an open pull request. Pure. */
-export function plan(snapshot: Snapshot, memory: Memory, now: WallMs): Step {
+export function plan(snapshot: PullSnapshot, memory: PullCache, now: WallMs): PullStep {
   const view = { ...snapshot, memory, now };
   const known = knownOf(view);
   const step =
@@ -21,13 +30,13 @@ export function plan(snapshot: Snapshot, memory: Memory, now: WallMs): Step {
   return step ?? (mayChangeUnseen(view) ? wait : { type: 'rest' });
 }
 
-function cancel(view: View): Action | null {
+function cancel(view: PlanInput): PullAction | null {
   const open = view.tasks.filter(({ hasEnded }) => !hasEnded);
   const reason = `the work on #${topicOf(view.own).number} was stopped on GitHub`;
   return open.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
 }
 
-const tellWaits = (view: View): Action | null =>
+const tellWaits = (view: PlanInput): PullAction | null =>
   waitsOf(view)
     .map(({ on, text }) => (text === null ? null : say(view, `waits for ${encodeURIComponent(on)}`, text)))
     .find((action) => action !== null) ?? null;
@@ -37,10 +46,10 @@ export const isNextToMerge = ({ isAutoMerging, isDraft, isBehind, checks }: Open
   isAutoMerging && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
 
 /** Some branches take only what was tested with their newest commit. GitHub waits until somebody merges that in. */
-const needsUpdate = ({ mayMerge, pull: { isAutoMerging, isBehind, checks } }: View): boolean =>
+const needsUpdate = ({ mayMerge, pull: { isAutoMerging, isBehind, checks } }: PlanInput): boolean =>
   mayMerge && isAutoMerging && isBehind && checks.length > 0 && checks.every(({ state }) => state === 'passed');
 
-function merge(view: View, { redCommits }: Known): Action | null {
+function merge(view: PlanInput, { redCommits }: Known): PullAction | null {
   const { head, checks, isDraft, isEmpty, isAutoMerging } = view.pull;
   if (!view.mayMerge || isDraft || isEmpty) return null;
   if (isAutoMerging)
@@ -50,7 +59,7 @@ function merge(view: View, { redCommits }: Known): Action | null {
   return once(view, { type: 'auto-merge', id, isRepaired: redCommits > 0 });
 }
 
-function followUp(view: View, known: Known): Step | null {
+function followUp(view: PlanInput, known: Known): PullStep | null {
   const { pull, tasks } = view;
   if (view.isFull) return wait;
   if (!isRead(view)) {
@@ -73,13 +82,13 @@ function followUp(view: View, known: Known): Step | null {
  * Whether a person with write access has asked for work on the newest commit. In a fork, strangers can push after that,
  * and an agent would run what nobody has read.
  */
-const isRead = ({ pull: { fork, head, author }, own, tasks, writers }: View): boolean =>
+const isRead = ({ pull: { fork, head, author }, own, tasks, writers }: PlanInput): boolean =>
   fork === null ||
   fork.pushedAt <= (own.askedAt ?? 0) ||
   tasks.some(({ commit }) => commit === head) ||
   writers.has(author);
 
-function giveUp(view: View, { redCommits }: Known): Action | null {
+function giveUp(view: PlanInput, { redCommits }: Known): PullAction | null {
   const { head } = view.pull;
   const what = `checks still fail after ${redCommits} attempts to fix them`;
   const text = `The ${what}, so this needs a person. Push a commit, and the mesh continues from there.`;
@@ -88,7 +97,7 @@ function giveUp(view: View, { redCommits }: Known): Action | null {
   );
 }
 
-function answer(view: View, need: Need): Step | null {
+function answer(view: PlanInput, need: Need): PullStep | null {
   const { obstacle = null } = view.pull;
   if (obstacle !== null) return say(view, 'no access', `**issue-mesh** cannot continue here: ${obstacle}.`);
   // Nobody pays for a thread that was resolved a moment ago.
@@ -100,7 +109,7 @@ function answer(view: View, need: Need): Step | null {
   return found?.type === 'fixable' ? submit(view, found.need, found.failures) : found;
 }
 
-function submit({ pull, own, tasks }: View, need: Need, failures: readonly FailedCheck[] = []): Action {
+function submit({ pull, own, tasks }: PlanInput, need: Need, failures: readonly FailedCheck[] = []): PullAction {
   const { key } = need;
   if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps)
     return {
@@ -114,7 +123,7 @@ function submit({ pull, own, tasks }: View, need: Need, failures: readonly Faile
 }
 
 /** Whether the plan may become different although the overview stays the same. */
-function mayChangeUnseen(view: View): boolean {
+function mayChangeUnseen(view: PlanInput): boolean {
   const { checks, isMergeable } = view.pull;
   const isUntracked = !view.areChecksTracked && (isHeadNew(view) || checks.some(({ state }) => state !== 'passed'));
   return (

@@ -1,7 +1,7 @@
 import { clip } from '../../../base/lines.ts';
 import { summaryText } from '../../text/summary.ts';
-import type { Check, Wait } from '../open-pull.ts';
-import { ask, namesOf, type Question, type View } from './state.ts';
+import type { PullCheck, Wait } from '../open-pull.ts';
+import { ask, namesOf, type PlanInput, type Question } from './state.ts';
 
 /** A check that nothing has reported for this long will not come by itself. */
 const silentMs = 10 * 60_000;
@@ -9,27 +9,27 @@ const silentMs = 10 * 60_000;
 const conversationsMs = { open: 60_000, none: 5 * 60_000 };
 
 /** What `waitsOf` still has to know. */
-export function askForWaits(view: View): Question | null {
+export function askForWaits(view: PlanInput): Question | null {
   const { askedReviewers, decision, head } = view.pull;
   const owners = ask(view, 'owners', `${askedReviewers} ${decision} ${head}`, Number.POSITIVE_INFINITY);
   if (mayNeedOwners(view) && owners !== null) return owners;
   return askForConversations(view, conversationsMs[openConversations(view) > 0 ? 'open' : 'none']);
 }
 
-export const askForConversations = (view: View, maxAgeMs: number): Question | null =>
+export const askForConversations = (view: PlanInput, maxAgeMs: number): Question | null =>
   view.pull.comments.length === 0 ? null : ask(view, 'conversations', `${view.pull.comments.length}`, maxAgeMs);
 
 /** GitHub itself asks the owners of changed files for a review, but not while the pull request is a draft. */
-const mayNeedOwners = ({ pull }: View): boolean => pull.askedReviewers > 0 && !pull.isDraft;
+const mayNeedOwners = ({ pull }: PlanInput): boolean => pull.askedReviewers > 0 && !pull.isDraft;
 
 /** 0 if the base takes a pull request with open conversations. */
-export function openConversations({ pull, rules, memory }: View): number {
+export function openConversations({ pull, rules, memory }: PlanInput): number {
   const found = pull.comments.length === 0 ? null : memory.answers.conversations?.value;
   return rules.areConversationsResolved || found?.mustBeResolved ? (found?.openCount ?? 0) : 0;
 }
 
 /** What people must do before the pull request can be merged. */
-export function waitsOf(view: View): readonly Wait[] {
+export function waitsOf(view: PlanInput): readonly Wait[] {
   const { pull, rules, memory, seesAllChecks } = view;
   if (pull.isEmpty) return [{ on: 'somebody to close it', text: emptyText(pull.base) }];
   const owners = (mayNeedOwners(view) && memory.answers.owners?.value) || [];
@@ -47,15 +47,15 @@ export function waitsOf(view: View): readonly Wait[] {
 }
 
 /** Whether services may still begin to report on the newest commit. */
-export const isHeadNew = ({ memory, now }: View): boolean => now - (memory.head?.since ?? now) < silentMs;
+export const isHeadNew = ({ memory, now }: PlanInput): boolean => now - (memory.head?.since ?? now) < silentMs;
 
 /** The required checks that nobody has reported, for example because their workflow leaves out the changed files. */
-export const missingIn = (checks: readonly Check[], { rules }: View): readonly string[] =>
+export const missingIn = (checks: readonly PullCheck[], { rules }: PlanInput): readonly string[] =>
   [...rules.checks].filter((name) => !checks.some((check) => check.name === name));
 
-const isForPeople = (state: Check['state']): boolean => state === 'waiting' || state === 'stopped';
+const isForPeople = (state: PullCheck['state']): boolean => state === 'waiting' || state === 'stopped';
 
-const waitingText = ({ name, says }: Check): string =>
+const waitingText = ({ name, says }: PullCheck): string =>
   `${namesOf([name])} is required, and waits for a person.${says === '' ? '' : ` It says:\n\n${summaryText(clip(says, 500))}`}`;
 
 const missingText = (name: string): string =>

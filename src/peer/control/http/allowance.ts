@@ -1,5 +1,5 @@
 /** A token bucket: allows `burst` requests at once, and `perSecond` on average. */
-export class Allowance {
+export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
   #left: number;

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { Context, MiddlewareHandler } from 'hono';
 import { failure } from '../app.ts';
-import { Allowance } from './allowance.ts';
+import { TokenBucket } from './allowance.ts';
 import { routes } from './routes.ts';
 import { isSame } from './token.ts';
 
@@ -40,22 +40,22 @@ function isThisPc(host: string, ownHost: string): boolean {
 const isOn = (host: string, origin: string): boolean =>
   URL.canParse(origin) && new URL(origin).host === host.toLowerCase();
 
-export interface Allowances {
-  readonly withToken: Allowance;
-  readonly withoutToken: Allowance;
+export interface HttpRateLimiters {
+  readonly withToken: TokenBucket;
+  readonly withoutToken: TokenBucket;
 }
 
 /**
  * All clients with the token share one limit, and all others share another. So nobody without the token can use up the
  * first.
  */
-export const usualAllowances = (): Allowances => ({
-  withToken: new Allowance(50, 200),
-  withoutToken: new Allowance(5, 50),
+export const usualAllowances = (): HttpRateLimiters => ({
+  withToken: new TokenBucket(50, 200),
+  withoutToken: new TokenBucket(5, 50),
 });
 
 export const onlyWithToken =
-  (token: string, { withToken, withoutToken }: Allowances): MiddlewareHandler =>
+  (token: string, { withToken, withoutToken }: HttpRateLimiters): MiddlewareHandler =>
   async (c, next) => {
     const hasToken = isSame(bearerOf(c), token);
     const allowance = hasToken ? withToken : withoutToken;

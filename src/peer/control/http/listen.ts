@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { createAdaptorServer } from '@hono/node-server';
 import { type HttpAddress, httpUrl } from '../../home/address.ts';
 import { ControlError } from '../errors.ts';
-import { close, type Fetch } from '../server.ts';
+import { close, type RequestHandler } from '../server.ts';
 
-export interface Listener {
+export interface HttpListener {
   /** `http://127.0.0.1:8080` */
   readonly url: string;
   readonly close: () => Promise<void>;
@@ -21,10 +21,10 @@ export interface ListenerName {
 /** @throws ControlError `no-socket` if the address cannot be used. */
 export async function listenOn(
   address: HttpAddress,
-  fetch: Fetch,
+  fetch: RequestHandler,
   maxConnections: number,
   name: ListenerName,
-): Promise<Listener> {
+): Promise<HttpListener> {
   const server = createAdaptorServer({ fetch }) as Server;
   // Idle connections stay open for longer than clients reuse them, so no request arrives on one that is being closed.
   Object.assign(server, { maxConnections, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 60_000 });

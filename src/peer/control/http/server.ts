@@ -2,9 +2,9 @@ import { Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import type { HttpAddress } from '../../home/address.ts';
 import { failure } from '../app.ts';
-import type { Fetch } from '../server.ts';
+import type { RequestHandler } from '../server.ts';
 import { noWebPages, onlyWithToken, usualAllowances } from './guard.ts';
-import { type Listener, listenOn } from './listen.ts';
+import { type HttpListener, listenOn } from './listen.ts';
 import { addPage } from './page/routes.ts';
 import { SignIns } from './page/sign-in.ts';
 import { routes } from './routes.ts';
@@ -15,9 +15,9 @@ export interface HttpOptions {
   readonly allowances?: ReturnType<typeof usualAllowances>;
 }
 
-export interface HttpApi extends Listener {
+export interface HttpApi extends HttpListener {
   /** Answers requests by `control`. Requests that arrived before this call wait for it. */
-  serve(control: Fetch): void;
+  serve(control: RequestHandler): void;
   /** The path of a link that signs one device in to the page. */
   signInPath(): string;
 }
@@ -32,7 +32,7 @@ const maxSignInBytes = 4 * 1024;
  * @throws ControlError `no-socket` if the address cannot be used.
  */
 export async function openHttpApi({ address, token, allowances = usualAllowances() }: HttpOptions): Promise<HttpApi> {
-  const { promise: control, resolve: serve } = Promise.withResolvers<Fetch>();
+  const { promise: control, resolve: serve } = Promise.withResolvers<RequestHandler>();
   const app = new Hono();
   app.use(noWebPages(address.host));
   // Before the sign-in, which reads its body without a token.

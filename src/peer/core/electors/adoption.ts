@@ -11,13 +11,13 @@ import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { Moves } from './moves.ts';
 import type { Parts } from './parts.ts';
-import type { Reading } from './registers.ts';
+import type { RegisterValue } from './registers.ts';
 
 interface Request {
   readonly id: CommandId;
   readonly task: Task;
   readonly asked: readonly PeerId[];
-  readonly answers: Map<PeerId, Reading>;
+  readonly answers: Map<PeerId, RegisterValue>;
 }
 
 type Commands = Pick<Requests, 'takeBackCancel' | 'isCancelPending'>;
@@ -81,10 +81,10 @@ export class Adoption {
     const { catalogue, membership, healing } = this.#parts;
     const entry = catalogue.get(task.id);
     if (entry === undefined) return step.reply(id, { type: 'ended' });
-    const heard: Reading = { version: entry.stamp?.version ?? null, state: entry.state };
+    const heard: RegisterValue = { version: entry.stamp?.version ?? null, state: entry.state };
     if (isTerminal(entry.state)) return step.reply(id, { type: 'ended' });
     // A leader that has lost its majority may have begun to cancel the task.
-    const isTakenBack = ({ state }: Reading): boolean =>
+    const isTakenBack = ({ state }: RegisterValue): boolean =>
       state.phase.name === 'cancelled' && this.#commands.isCancelPending(task.id);
     const readings = [...answers.values()].filter((one) => !isTakenBack(one));
     const { state } = readings.reduce((best, one) => (isNewer(task, one, best) ? one : best), heard);
@@ -100,6 +100,6 @@ export class Adoption {
   }
 }
 
-const isNewer = (task: Task, a: Reading, b: Reading): boolean =>
+const isNewer = (task: Task, a: RegisterValue, b: RegisterValue): boolean =>
   (compareGenerations(generationOf(task, a.state), generationOf(task, b.state)) ||
     compareMaybeVersions(a.version, b.version)) > 0;

@@ -28,7 +28,7 @@ export interface Register {
 }
 
 /** The newest value known for a register, whether or not it was ever committed. */
-export interface Reading {
+export interface RegisterValue {
   readonly version: Version | null;
   readonly state: TaskState;
 }
@@ -122,9 +122,9 @@ export class Registers {
   }
 
   /** What this peer knows of the register's value, by its own vote or from a leader's announcement. */
-  read(register: Register): Reading {
+  read(register: Register): RegisterValue {
     const { accepted } = register.acceptor;
-    const voted: Reading =
+    const voted: RegisterValue =
       accepted === null
         ? { version: null, state: register.initial }
         : { version: accepted.valueVersion, state: accepted.value };

@@ -11,7 +11,7 @@ export interface Auction {
   readonly startedAt: MonoMs;
 }
 
-export type Decision =
+export type AuctionDecision =
   | { readonly type: 'choose'; readonly worker: PeerId }
   | { readonly type: 'wait'; readonly forMs: number }
   | { readonly type: 'stall' };
@@ -48,7 +48,7 @@ export function decide(
   { auction, answers, live, hasFailed, tieBreak, leader }: AuctionState,
   now: MonoMs,
   { bidWindowMs, stallMs }: Timing,
-): Decision {
+): AuctionDecision {
   const elapsedMs = now - auction.startedAt;
   const closesAtMs = auction.startedAt + bidWindowMs;
   const isClosed = now >= closesAtMs || live.every((peer) => answers.has(peer));

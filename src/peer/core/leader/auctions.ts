@@ -5,8 +5,8 @@ import { type AttemptRecord, assign, type TaskState } from '../../../protocol/st
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';
-import { type Auction, countedAnswers, type Decision, decide, rankedAnswers } from './auction.ts';
-import type { Change, Tenure } from './tenure.ts';
+import { type Auction, type AuctionDecision, countedAnswers, decide, rankedAnswers } from './auction.ts';
+import type { StateTransition, Tenure } from './tenure.ts';
 
 /** The auctions of one leadership, one at a time: asks the peers, collects their answers, and assigns the attempt. */
 export class Auctions {
@@ -51,7 +51,7 @@ export class Auctions {
    * Assigns the next attempt: open → assigned, or lapsed → assigned to the next worker, in a single write. Until that
    * write, the old worker may return. `end` ends the lapsed attempt.
    */
-  place(end: Change | null, step: Step): void {
+  place(end: StateTransition | null, step: Step): void {
     const { announcer, timer } = this.#tenure;
     const { decision, answers } = this.#decide(this.#tenure.state, step);
     switch (decision.type) {
@@ -96,7 +96,7 @@ export class Auctions {
   #decide(
     { attemptsStarted, attempts }: TaskState,
     step: Step,
-  ): { readonly decision: Decision; readonly answers: ReadonlyMap<PeerId, Answer> } {
+  ): { readonly decision: AuctionDecision; readonly answers: ReadonlyMap<PeerId, Answer> } {
     const attempt = attemptsStarted + 1;
     const { seat, task, announcer, parts } = this.#tenure;
     const { config, membership } = parts;

@@ -19,7 +19,7 @@ import { passOver } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import type { Auctions } from './auctions.ts';
 import { type Liveness, lapseOf, msUntilLapse } from './liveness.ts';
-import type { Change, Tenure } from './tenure.ts';
+import type { StateTransition, Tenure } from './tenure.ts';
 
 type PublishRequest = MessageOf<'publish-request'>;
 /** What every message of a worker tells besides its subject. */
@@ -191,7 +191,7 @@ export class Supervision {
       announcer.note('lapsed', `attempt ${attempt} of ${this.#tenure.name(worker)}: ${reason}`, step, { attempt });
     const costUsd = this.reportedCostUsd();
     const details = this.#tenure.parts.catalogue.get(this.#tenure.task)?.progress ?? {};
-    const end: Change = (last) => endAttempt(last, outcome, step.wallMs, costUsd, undefined, details);
+    const end: StateTransition = (last) => endAttempt(last, outcome, step.wallMs, costUsd, undefined, details);
     const ended = end(state);
     if (isTerminal(ended) || outOfBudgetReason(ended, seat.task.body) !== null) return this.#tenure.write(end, step);
     this.#auctions.place(end, step);
@@ -207,7 +207,7 @@ export class Supervision {
     if (checkpoint === null || checkpoint.attempt !== attempt || !isNewer(checkpoint, state.checkpoint)) return false;
     const saved = `attempt ${attempt} has saved ${checkpoint.commit.slice(0, 10)}`;
     this.#tenure.announcer.note('checkpoint', saved, step, { attempt });
-    const save: Change = (last) => saveCheckpoint(last, checkpoint);
+    const save: StateTransition = (last) => saveCheckpoint(last, checkpoint);
     this.#tenure.write(checkpoint.finished ? this.#finishing(save, step) : save, step);
     return true;
   }
@@ -251,12 +251,12 @@ export class Supervision {
     const until = outcome.type === 'quota' ? outcome.until : null;
     const declined = why === null ? [] : groupDeclines([{ name, decline: decline(why, until) }]);
     this.#tenure.announcer.note('ended', `attempt ${attempt} ${how}`, step, { attempt, declined });
-    const end: Change = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
+    const end: StateTransition = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
     this.#tenure.write(outcome.type === 'done' ? this.#finishing(end, step) : end, step);
   }
 
   /** With this change, the work is finished, and what its agent has not heard is too late. */
-  #finishing(change: Change, step: Step): Change {
+  #finishing(change: StateTransition, step: Step): StateTransition {
     const heard = this.#notesHeard;
     for (const { by, text } of lateNotes(this.#tenure.state, heard))
       this.#tenure.announcer.note('note-late', by === null ? text : `${by}: ${text}`, step);

@@ -11,7 +11,7 @@ import type { Step } from '../step/step.ts';
 import { Announcer } from './announcer.ts';
 import { SingleTimer } from './single-timer.ts';
 
-export type Change = (last: TaskState) => TaskState;
+export type StateTransition = (last: TaskState) => TaskState;
 
 /**
  * One lease of one task: the leader reads and writes the register through it, and ends the lease here. The other parts
@@ -68,7 +68,7 @@ export class Tenure {
     return this.parts.membership.nameOf(peer);
   }
 
-  write(change: Change, step: Step): void {
+  write(change: StateTransition, step: Step): void {
     for (const { to, message } of this.#proposer.write(change, step.now)) step.send(to, message);
   }
 

@@ -31,7 +31,7 @@ const missedAdverts = 3;
 export const advertsPerSecond = 3;
 
 /** The part of a peer's advert that can change while it runs. */
-export interface Status {
+export interface AdvertStatus {
   readonly name: string;
   readonly running: number;
   readonly unavailable: Advert['unavailable'];
@@ -69,7 +69,7 @@ export class Membership {
   /** Differs from the configured name if another peer had that name first. */
   #name: string;
   #seq = 0;
-  #status: Status;
+  #status: AdvertStatus;
 
   constructor(config: CoreConfig, stored: Pick<Stored, 'peers'>, now: MonoMs) {
     this.#config = config;
@@ -192,7 +192,7 @@ export class Membership {
     this.#lost.prune(step.monoMs);
   }
 
-  advertise(status: Status, isUrgent: boolean, step: Step): void {
+  advertise(status: AdvertStatus, isUrgent: boolean, step: Step): void {
     if (this.#config.role === 'client') return;
     this.#seq += 1;
     this.#status = status;
@@ -309,7 +309,7 @@ export class Membership {
   }
 
   /** `status` is this peer's current status, which is newer than its last advert. */
-  views({ monoMs, wallMs }: Now, status: Status, spending: Spending): readonly PeerView[] {
+  views({ monoMs, wallMs }: Now, status: AdvertStatus, spending: Spending): readonly PeerView[] {
     const self: PeerView = {
       self: true,
       connected: true,
@@ -369,7 +369,7 @@ export class Membership {
     return this.#config.addresses().slice(0, 16);
   }
 
-  #makeAdvert(status: Status, sentAt: WallMs): Advert {
+  #makeAdvert(status: AdvertStatus, sentAt: WallMs): Advert {
     const { self, incarnation, specialties, capacity, sandbox, version } = this.#config;
     const noGitHub = this.#config.noGitHub?.() ?? null;
     return {

@@ -12,7 +12,7 @@ import { AgentLimits, later, type Unavailability } from './agent-limits.ts';
 import { isLast, Spending, withCredibleCost } from './spending.ts';
 
 /** The agent of a run, and the most that the run may spend, in USD. */
-export type Means = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
+export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
 
 /**
  * What this peer can afford: the usage limits of its agents, its own daily budget, and that of the mesh. The first two
@@ -78,7 +78,7 @@ export class Funds {
    * Chooses the agent of a run. The run may spend the rest of its task's budget or of this peer's daily budget, whichever
    * is less.
    */
-  allot(run: RunId, { body }: Task, spentUsd: number, step: Step): Means {
+  allot(run: RunId, { body }: Task, spentUsd: number, step: Step): RunFunding {
     const agent = this.#next(step.wallMs);
     if (agent !== undefined) this.#agentOf.set(run, agent);
     const { budgetUsd } = body.limits;

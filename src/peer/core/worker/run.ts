@@ -8,7 +8,7 @@ import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../.
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Step } from '../step/step.ts';
-import { Saving } from './saving.ts';
+import { CheckpointReplicator } from './saving.ts';
 
 /** A run's request for a grant to publish. It is repeated with every heartbeat until the leader answers. */
 export interface PublishRequest {
@@ -36,7 +36,7 @@ export interface Run {
   readonly id: RunId;
   readonly task: Task;
   readonly attempt: number;
-  readonly saving: Saving;
+  readonly saving: CheckpointReplicator;
   /** What runs it, if the PC has a choice. */
   agent: string | undefined;
   details: AttemptDetails;
@@ -62,7 +62,7 @@ export const startedRun = (task: Task, attempt: number, notes: readonly Note[], 
   id: runIdOf(task.id, attempt),
   task,
   attempt,
-  saving: new Saving(),
+  saving: new CheckpointReplicator(),
   agent: undefined,
   details: {},
   leader,

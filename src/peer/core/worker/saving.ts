@@ -15,7 +15,7 @@ export interface Copying {
  *
  * Only one checkpoint is copied at a time. Of those that wait, only the newest is kept.
  */
-export class Saving {
+export class CheckpointReplicator {
   /** The newest checkpoint that a majority of the electors has. */
   saved: Checkpoint | null = null;
   #underWay: Copying | null = null;

@@ -9,7 +9,7 @@ import type { Node } from '../node.ts';
 import { patienceMs } from '../obstacles.ts';
 import type { Probe } from '../streams/neighbour.ts';
 import { closeRelayed, connectionsTo, discard, hasDirect } from './connections.ts';
-import { type Lookup, withoutName } from './names.ts';
+import { type ResolveName, withoutName } from './names.ts';
 import { inOrder } from './order.ts';
 import { takesConnection } from './probe.ts';
 import { firstOf } from './race.ts';
@@ -26,7 +26,7 @@ const vouchedForKept = 500;
 export interface DialerHost {
   readonly self: PeerId;
   readonly log: NetworkLog;
-  readonly lookup: Lookup;
+  readonly lookup: ResolveName;
   /** Neighbours that are up and answer. */
   answering(): readonly PeerId[];
   /** Something with another key answers at one of these addresses. */

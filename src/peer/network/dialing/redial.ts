@@ -2,7 +2,7 @@ import { spawn } from '../../../base/supervisor.ts';
 import { Backoff } from './backoff.ts';
 
 /** Tries one target once. Rejects if there is no connection. */
-export type Dial = (target: string, addresses: readonly string[]) => Promise<void>;
+export type DialPeer = (target: string, addresses: readonly string[]) => Promise<void>;
 
 const firstRetryMs = 250;
 /** When a cable is plugged in again, the peers behind it are reconnected within 5 s, even without an announcement. */
@@ -45,11 +45,11 @@ interface Entry {
  * or is announced.
  */
 export class Redial {
-  private readonly dial: Dial;
+  private readonly dial: DialPeer;
   private readonly entries = new Map<string, Entry>();
   private running = false;
 
-  constructor(dial: Dial) {
+  constructor(dial: DialPeer) {
     this.dial = dial;
   }
 

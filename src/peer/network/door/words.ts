@@ -23,10 +23,11 @@ const answerSchema = z.object({
   ...rollShape,
   mesh: z.object({ name: nameSchema, firstKey: bytesSchema }).optional(),
 });
-export type Answer = z.infer<typeof answerSchema>;
+export type DoorResponse = z.infer<typeof answerSchema>;
 
 export const requestBytes = (request: Request): Uint8Array => toBytes(request);
 export const parseRequest = (bytes: Uint8Array): Request | null =>
   requestSchema.safeParse(fromBytes(bytes)).data ?? null;
-export const answerBytes = (answer: Answer): Uint8Array => toBytes(answer);
-export const parseAnswer = (bytes: Uint8Array): Answer | null => answerSchema.safeParse(fromBytes(bytes)).data ?? null;
+export const answerBytes = (answer: DoorResponse): Uint8Array => toBytes(answer);
+export const parseAnswer = (bytes: Uint8Array): DoorResponse | null =>
+  answerSchema.safeParse(fromBytes(bytes)).data ?? null;

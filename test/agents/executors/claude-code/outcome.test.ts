@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Ended, outcomeOf } from '../../../../src/agents/executors/claude-code/outcome.ts';
+import { type ClaudeExit, outcomeOf } from '../../../../src/agents/executors/claude-code/outcome.ts';
 import type { RunOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { LimitedExit } from '../../../../src/sandbox/limits/limited.ts';
@@ -11,7 +11,7 @@ const exited = (code: number | null, signal: string | null = null): LimitedExit 
 });
 const now = wallMs(1_000_000);
 
-const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<Ended> = {}): RunOutcome =>
+const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<ClaudeExit> = {}): RunOutcome =>
   outcomeOf({
     exit,
     transcript: hear(lines).transcript,

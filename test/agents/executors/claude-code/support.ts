@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Transcript } from '../../../../src/agents/executors/claude-code/transcript.ts';
+import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
 import type { StandInCall, StandInPlan } from '../../../support/stand-in-claude.ts';
 
@@ -14,12 +14,12 @@ export const recorded = (name: string): readonly string[] =>
     .split('\n');
 
 export interface Heard {
-  readonly transcript: Transcript;
+  readonly transcript: ClaudeTranscript;
   readonly events: readonly ExecutorEvent[];
 }
 
 export function hear(lines: readonly string[]): Heard {
-  const transcript = new Transcript('/clone');
+  const transcript = new ClaudeTranscript('/clone');
   return { transcript, events: lines.flatMap((line) => transcript.take(line, 'stdout')) };
 }
 

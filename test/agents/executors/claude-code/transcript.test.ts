@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Transcript } from '../../../../src/agents/executors/claude-code/transcript.ts';
+import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
 import { MaxLine } from '../../../../src/base/lines.ts';
 import { hear, ofType, recorded } from './support.ts';
 
@@ -76,7 +76,7 @@ describe('a line counts as progress', () => {
   });
 
   test('but not if it comes on stderr', () => {
-    const transcript = new Transcript('/clone');
+    const transcript = new ClaudeTranscript('/clone');
     expect(transcript.take('a warning', 'stderr')).toEqual([{ type: 'output', line: 'a warning', stream: 'stderr' }]);
     expect(transcript.madeProgress).toBe(false);
   });

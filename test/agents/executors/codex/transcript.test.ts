@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Transcript } from '../../../../src/agents/executors/codex/output/transcript.ts';
+import { CodexTranscript } from '../../../../src/agents/executors/codex/output/transcript.ts';
 import { recorded } from './support.ts';
 
 function hear(lines: readonly string[]) {
-  const transcript = new Transcript('/clone');
+  const transcript = new CodexTranscript('/clone');
   const events = lines.flatMap((line) => transcript.take(line, 'stdout'));
   const texts = (type: 'progress' | 'output') =>
     events.flatMap((event) =>

@@ -1,11 +1,11 @@
 import { setImmediate as soon } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type Turn, Turns } from '../../../../src/agents/executors/gate/turns.ts';
+import { type ModelCall, Turns } from '../../../../src/agents/executors/gate/turns.ts';
 
 /** Asks for a turn for each amount. `begun` has the turns that were given, by the amount's place. */
 function asked(leftUsd: () => number, amounts: readonly number[]) {
   const turns = new Turns(leftUsd);
-  const begun = new Map<number, Turn>();
+  const begun = new Map<number, ModelCall>();
   for (const [i, usd] of amounts.entries()) void turns.take(usd).then((turn) => begun.set(i, turn));
   const now = async (): Promise<readonly number[]> => {
     await soon();

@@ -1,10 +1,10 @@
-import type { Check, LineComment, OpenPull, Review } from '../../../../src/github/follow-up/open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../../src/github/follow-up/open-pull.ts';
 import { carryOut } from '../../../../src/github/follow-up/plan/loop.ts';
 import {
-  type Action,
+  type ActionResult,
   type Answers,
   noMemory,
-  type Outcome,
+  type PullAction,
   type Question,
 } from '../../../../src/github/follow-up/plan/state.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/github/follow-up/pull-mesh.ts';
@@ -32,7 +32,7 @@ export class PullWorld {
   readonly answers = new Map<number, number>();
   readonly resolved = new Set<number>();
   /** Every write that reached GitHub or the mesh. */
-  readonly writes: Action[] = [];
+  readonly writes: PullAction[] = [];
   faults: Fault[] = [];
   isMerged = false;
   isResting = false;
@@ -87,11 +87,11 @@ export class PullWorld {
 
   review(by: string): void {
     const id = this.#nextId();
-    const review: Review = { id, by, body: this.#request(id, by), at: wallMs(this.nowMs) };
+    const review: PullReview = { id, by, body: this.#request(id, by), at: wallMs(this.nowMs) };
     this.pull = { ...this.pull, reviews: [...this.pull.reviews, review] };
   }
 
-  check(state: Check['state']): void {
+  check(state: PullCheck['state']): void {
     const check = { name: 'test', state, url: null, job: this.#nextId(), run: null, says: '' };
     this.pull = { ...this.pull, checks: [check] };
   }
@@ -159,7 +159,7 @@ export class PullWorld {
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];
   }
 
-  #perform(action: Action): Outcome {
+  #perform(action: PullAction): ActionResult {
     this.writes.push(action);
     switch (action.type) {
       case 'submit':

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Extras, noExtras } from '../../../../src/peer/control/app.ts';
-import { Allowance } from '../../../../src/peer/control/http/allowance.ts';
+import { TokenBucket } from '../../../../src/peer/control/http/allowance.ts';
 import { routes } from '../../../../src/peer/control/http/routes.ts';
 import { openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import { apiToken } from '../../../../src/peer/control/http/token.ts';
@@ -184,7 +184,7 @@ it.each(['/api/tasks', '/api/watches', '/api/unwatch', `/api/tasks/${view.task.i
 
 describe('request limits', () => {
   it('are separate for clients with and without the token', async () => {
-    const few = { withToken: new Allowance(0, 3), withoutToken: new Allowance(0, 2) };
+    const few = { withToken: new TokenBucket(0, 3), withoutToken: new TokenBucket(0, 2) };
     await using limited = await Served.start(service, { allowances: few });
     const statuses = async (headers: Readonly<Record<string, string>>): Promise<readonly number[]> => {
       const answers = [];
@@ -197,7 +197,7 @@ describe('request limits', () => {
   });
 
   it('allow requests again after a while', () => {
-    const allowance = new Allowance(10, 2);
+    const allowance = new TokenBucket(10, 2);
     expect([0, 0, 0, 50, 100, 100].map((at) => allowance.takes(at))).toEqual([true, true, false, false, true, false]);
   });
 

@@ -2,20 +2,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Extras } from '../../../../src/peer/control/app.ts';
-import { Allowance } from '../../../../src/peer/control/http/allowance.ts';
-import type { Allowances } from '../../../../src/peer/control/http/guard.ts';
+import { TokenBucket } from '../../../../src/peer/control/http/allowance.ts';
+import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import { type ControlServer, serveControl } from '../../../../src/peer/control/server.ts';
 import type { FakeService } from '../fake-service.ts';
 
 export const token = 'the-token-of-this-test';
-const manyRequests = (): Allowance => new Allowance(1_000_000, 1_000_000);
-const unlimited = (): Allowances => ({ withToken: manyRequests(), withoutToken: manyRequests() });
+const manyRequests = (): TokenBucket => new TokenBucket(1_000_000, 1_000_000);
+const unlimited = (): HttpRateLimiters => ({ withToken: manyRequests(), withoutToken: manyRequests() });
 
 interface ServedOptions {
   readonly extras?: Extras;
   readonly onStop?: () => void;
-  readonly allowances?: Allowances;
+  readonly allowances?: HttpRateLimiters;
 }
 
 export interface HttpRequest {

@@ -10,7 +10,7 @@ import { inWordsOf, logLines } from './log-lines.ts';
 export type TurnEnd = { readonly type: 'completed' } | { readonly type: 'failed'; readonly said: string };
 
 /** Reads the output of one CLI run. It turns lines into events for the peer and keeps what determines the outcome. */
-export class Transcript {
+export class CodexTranscript {
   /** Whether the conversation has begun, or goes on. */
   hasBegun = false;
   end: TurnEnd | null = null;

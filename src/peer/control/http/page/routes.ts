@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import type { Context, Hono } from 'hono';
 import { getCookie, setCookie } from 'hono/cookie';
 import type { StatusJson } from '../../json.ts';
-import type { Fetch } from '../../server.ts';
-import type { Allowance } from '../allowance.ts';
+import type { RequestHandler } from '../../server.ts';
+import type { TokenBucket } from '../allowance.ts';
 import type { SignIns } from './sign-in.ts';
 import { page, signInPage, statusView } from './view.ts';
 
@@ -12,9 +12,9 @@ const sessionSeconds = 90 * 24 * 3_600;
 
 export interface PageParts {
   readonly signIns: SignIns;
-  readonly control: Promise<Fetch>;
+  readonly control: Promise<RequestHandler>;
   /** For requests of people who are not signed in. */
-  readonly strangers: Allowance;
+  readonly strangers: TokenBucket;
 }
 
 /** A read-only page with the state of the mesh, for phones and second screens. */
