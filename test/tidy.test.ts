@@ -7,7 +7,6 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 interface Import {
   readonly from: string;
-  readonly typeOnly: boolean;
   /** A call of `import()`, which loads the module only when the code around it runs. */
   readonly later: boolean;
 }
@@ -21,15 +20,15 @@ interface Source {
 
 function sourceOf(path: string, text: string): Source {
   const code = text.replace(/\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm, '');
-  const statements = [...code.matchAll(/^(?:import|export)\s(type\s)?(?:[^;'"]*?\sfrom\s)?\s*['"]([^'"]+)['"]/gm)];
+  const statements = [...code.matchAll(/^(?:import|export)\s(?:[^;'"]*?\sfrom\s)?\s*['"]([^'"]+)['"]/gm)];
   const calls = [...code.matchAll(/\bimport\s*\(\s*['"`]([^'"`]+)['"`]/g)];
   return {
     path,
     text,
     code,
     imports: [
-      ...statements.map(([, typeOnly, from = '']) => ({ from, typeOnly: typeOnly !== undefined, later: false })),
-      ...calls.map(([, from = '']) => ({ from, typeOnly: false, later: true })),
+      ...statements.map(([, from = '']) => ({ from, later: false })),
+      ...calls.map(([, from = '']) => ({ from, later: true })),
     ],
   };
 }
@@ -153,7 +152,7 @@ function importCycles(sources: readonly Source[]): readonly string[] {
   const loads = new Map(
     sources.map((source) => [
       source.path,
-      source.imports.filter((one) => isOurs(one) && !one.typeOnly && !one.later).map((one) => targetOf(source, one)),
+      source.imports.filter((one) => isOurs(one) && !one.later).map((one) => targetOf(source, one)),
     ]),
   );
   const done = new Set<string>();
@@ -220,13 +219,13 @@ describe('the source', () => {
 });
 
 describe('the rules', () => {
-  it('report an import cycle, unless it has only types', () => {
+  it('report an import cycle, also one of types', () => {
     const cycle = (kind: string): readonly Source[] => [
       sourceOf('src/a.ts', "import { b } from './b.ts';"),
       sourceOf('src/b.ts', `import ${kind}{ a } from './a.ts';`),
     ];
     expect(importCycles(cycle(''))).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
-    expect(importCycles(cycle('type '))).toEqual([]);
+    expect(importCycles(cycle('type '))).toHaveLength(1);
   });
 
   it.each<[keyof typeof rules, string, string]>([

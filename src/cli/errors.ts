@@ -7,7 +7,7 @@ import type { GitError } from '../git/git.ts';
 import { ForgeError } from '../github/api/errors.ts';
 import { ControlError, type ControlErrorCode } from '../peer/control/errors.ts';
 import { HomeError } from '../peer/home/errors.ts';
-import { NetworkError } from '../peer/network/network.ts';
+import { NetworkError } from '../peer/network/errors.ts';
 import { StoreError } from '../peer/store/store.ts';
 import { usageLine } from './usage-line.ts';
 

@@ -1,21 +1,5 @@
+import type { Status } from './statuses.ts';
 import type { TaskJson } from './task-json.ts';
-
-/** Where a task stands for a person. Every text and every list switches on this, and only `statusOf` derives it. */
-export const Statuses = [
-  'waiting',
-  'working',
-  'needs-answer',
-  'in-review',
-  'merged',
-  'closed',
-  'failed',
-  'cancelled',
-  /** The work goes on as a later round, or in a person's own clone. */
-  'continued',
-  'dismissed',
-  'newer',
-] as const;
-export type Status = (typeof Statuses)[number];
 
 type Facts = Pick<TaskJson, 'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution'>;
 

@@ -3,7 +3,7 @@ import { declineGroupSchema, knownCauseSchema } from '../protocol/causes.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
-import { Statuses } from './status.ts';
+import { Statuses } from './statuses.ts';
 
 export const time = z.iso.datetime();
 export const costUsd = z.number().nonnegative().nullable();

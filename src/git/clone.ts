@@ -1,14 +1,12 @@
 import { realpath, stat } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
 import { allEnded } from '../base/all-ended.ts';
-import { oneLine } from '../base/lines.ts';
 import { branchOf, type Repository, repositoryText, type Task } from '../protocol/record.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { workRef } from './bundle.ts';
 import { withoutLfs } from './commit/checks/lfs.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { markUnmodified } from './commit/staging/unmodified.ts';
-import type { Submodules } from './commit/submodules.ts';
 import { WorkspaceError } from './errors.ts';
 import { type GitRemote, git, quietFetch, redact } from './git.ts';
 import type { Base } from './mirror.ts';
@@ -99,17 +97,4 @@ export async function folderIn(clone: string, path: string | null): Promise<stri
     throw new WorkspaceError('no-such-folder', `the repository has no folder \`${path}\``);
   }
   return join(clone, relative(root, folder));
-}
-
-const lfs = 'Files in Git LFS are only pointers here. Leave them as they are: a change to one cannot be published.';
-const aboutSubmodules = 'you can check out another commit that its server has, but changes in it are not published';
-
-/** Facts about the clone that the agent cannot see, one sentence each. */
-export function notesAbout({ present, missing }: Submodules, usesLfs: boolean): readonly string[] {
-  const notes = [
-    ...[...present.keys()].map((path) => `\`${path}\` is a submodule: ${aboutSubmodules}.`),
-    ...missing.map(({ path, reason }) => `The submodule \`${path}\` is not here: ${reason}.`),
-    ...(usesLfs ? [lfs] : []),
-  ];
-  return notes.map((note) => oneLine(note, 500));
 }

@@ -1,7 +1,7 @@
 import type { TaskKey } from '../protocol/values/ids.ts';
 import { issueIn, issueKey, pullKeyPrefix } from '../protocol/values/task-key.ts';
 import { type WatchKey, watchKeyOf } from '../protocol/watch.ts';
-import type { WatcherMesh } from './watch/repository-watcher.ts';
+import type { WatcherMesh } from './watch/mesh.ts';
 
 /**
  * The mesh as the watcher of a renamed repository sees it: tasks that have its former name in their keys are its tasks

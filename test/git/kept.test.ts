@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { AgentRunnerOptions } from '../../src/agents/attempt/runner.ts';
+import type { AgentRunnerOptions } from '../../src/agents/attempt/runner-options.ts';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
 import { listKept, sizeOf } from '../../src/git/workspace/kept.ts';
 import type { Fate, Job, StopReason } from '../../src/protocol/agent.ts';

@@ -16,7 +16,7 @@ import type { Preflight } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { RepositoryAccess } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
-import type { AgentRunnerOptions } from './runner.ts';
+import type { AgentRunnerOptions } from './runner-options.ts';
 
 /** What an attempt works with. */
 export interface AttemptResources {

@@ -17,22 +17,6 @@ import type { JobParts } from '../attempt/job-parts.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
 import { reviewer as specialist } from './remarks.ts';
 
-/** Asks the free PCs that have the agent. Null if none of them has reviewed the work. */
-export type AskForReview = (
-  request: ReviewRequest,
-  onNews: (news: ReviewNews) => void,
-  signal: AbortSignal,
-) => Promise<ReviewNews | null>;
-
-/** Reviews the work of another PC. Null if this one has no such agent, or is not free. */
-export type GiveReview = (
-  task: Task,
-  request: ReviewRequest,
-  from: PeerId,
-  onNews: (news: ReviewNews) => void,
-  signal: AbortSignal,
-) => Promise<ReviewNews> | null;
-
 export interface OthersWork {
   readonly task: Task;
   readonly request: ReviewRequest;

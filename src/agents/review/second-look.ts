@@ -6,7 +6,7 @@ import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
-import type { AskForReview } from './for-others.ts';
+import type { AskForReview } from './ports.ts';
 import { remarksIn, reviewPrompt, reviewer as specialist } from './remarks.ts';
 import type { Review } from './review.ts';
 

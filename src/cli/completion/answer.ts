@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
+import type { Candidate } from './candidate.ts';
 import { type Expected, expectedAt } from './expected.ts';
-import { type Candidate, pathsFor, valuesFor } from './values.ts';
+import { pathsFor, valuesFor } from './values.ts';
 
 /**
  * Prints the candidates for the last word, for the shell scripts in scripts.ts. The first line says which paths the

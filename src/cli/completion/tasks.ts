@@ -1,7 +1,7 @@
 import { clipped, printable } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { issueIn, keyText } from '../../protocol/values/task-key.ts';
-import type { Candidate } from './values.ts';
+import type { Candidate } from './candidate.ts';
 
 export type TaskCandidate = Readonly<Record<(typeof texts)[number], string>> & { readonly retriedAs: string | null };
 

@@ -5,12 +5,8 @@ import { HomeError } from '../../peer/home/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import { specialties, taskHandle, taskHandles } from '../values.ts';
+import type { Candidate } from './candidate.ts';
 import { handlesOf, tasksFor } from './tasks.ts';
-
-export interface Candidate {
-  readonly value: string;
-  readonly about: string;
-}
 
 /** A peer that needs longer to answer is stuck, even on a busy PC. */
 const patienceMs = 3_000;

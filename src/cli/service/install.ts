@@ -13,7 +13,8 @@ import { loadMesh } from '../../peer/home/mesh.ts';
 import { programIn } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
 import { namesIn, savedEnvironment } from './environment.ts';
-import { otherOwner, otherOwnerText, type ServiceManager, serviceManager } from './manager.ts';
+import { otherOwner, otherOwnerText, serviceManager } from './manager.ts';
+import type { ServiceManager } from './service-manager.ts';
 import { ServiceFiles, startScript } from './start-script.ts';
 
 /**

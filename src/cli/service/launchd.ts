@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { launchdLog } from '../../base/systems/macos.ts';
 import type { Context } from '../context.ts';
-import type { ServiceManager } from './manager.ts';
+import type { ServiceManager } from './service-manager.ts';
 import { outputOf, runTool, writeDefinition } from './tool.ts';
 
 const label = 'issue-mesh';

@@ -1,7 +1,8 @@
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import type { Printed } from '../output/printed.ts';
-import { otherOwner, type ServiceManager } from './manager.ts';
+import { otherOwner } from './manager.ts';
+import type { ServiceManager } from './service-manager.ts';
 
 export type ServiceStatus = Printed['service status'];
 

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../context.ts';
-import type { ServiceManager } from './manager.ts';
+import type { ServiceManager } from './service-manager.ts';
 import { outputOf, runTool, writeDefinition } from './tool.ts';
 
 const unit = 'issue-mesh.service';

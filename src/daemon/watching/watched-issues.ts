@@ -8,7 +8,7 @@ import type { RepositoryName } from '../../github/api/github.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, OwnPull } from '../../github/follow-up/pull-mesh.ts';
 import { visibleText } from '../../github/issue-text.ts';
 import { fetchIssue } from '../../github/issues.ts';
-import type { WatchedRepository, WatcherMesh } from '../../github/watch/repository-watcher.ts';
+import type { WatchedRepository, WatcherMesh } from '../../github/watch/mesh.ts';
 import type { IssueRound, TriggerEvent } from '../../github/watch/triggers.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';

@@ -7,8 +7,8 @@ import { describeLeak, type Leak } from './checks/leaks.ts';
 import { type GitOperation, type Head, readOperation, readTips, type Tip } from './clone-refs.ts';
 import { inPublish, type WorkRequest } from './import.ts';
 import { openRepositories } from './repositories.ts';
-import type { SnapshotRequest, Work } from './snapshot.ts';
 import { changedPaths, filesInTree } from './staging/index-files.ts';
+import type { SnapshotRequest, Work } from './work.ts';
 
 /** Why the work in a clone cannot be published as it is. Its agent can fix each of these in a moment. */
 export type Complaint =

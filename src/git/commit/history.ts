@@ -5,23 +5,9 @@ import { findLeaks } from './checks/leaks.ts';
 import { largeFiles } from './checks/lfs.ts';
 import { commitTree, creditTo, messageFor, trailersOf } from './commit.ts';
 import { importObjects, inPublish, type WorkRequest } from './import.ts';
-import type { SnapshotRequest, Work } from './snapshot.ts';
 import { ownChanges } from './staging/index-files.ts';
+import type { BranchHistory, SnapshotRequest, Work } from './work.ts';
 import { changedWorkflows } from './workflows.ts';
-
-interface Commit {
-  readonly id: CommitId;
-  readonly parents: readonly CommitId[];
-  readonly message: string;
-}
-
-/** What the agent's branch contains since the base. */
-export interface BranchHistory {
-  /** The agent's own commits, oldest first. */
-  readonly own: readonly Commit[];
-  /** The commits of the remote repository that the work builds on: the base, and what was merged. */
-  readonly parents: readonly [CommitId, ...CommitId[]];
-}
 
 /** More than any agent makes. With more, the agent has merged commits that the remote repository does not have. */
 const mostCommits = 100;

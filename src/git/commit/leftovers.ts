@@ -8,9 +8,9 @@ import { unpublishedFiles } from './checks/unpublished.ts';
 import { isTest } from './checks/weakened-tests.ts';
 import { importObjects, inPublish } from './import.ts';
 import { isToolsLock, lockNames } from './lock-files.ts';
-import type { SnapshotRequest, Work } from './snapshot.ts';
 import { foldersOf } from './staging/artifacts.ts';
 import { changedPaths, filesInTree, type IndexFile, removeFiles, writeFiles } from './staging/index-files.ts';
+import type { SnapshotRequest, Work } from './work.ts';
 
 export interface Cleaned {
   readonly work: Work;

@@ -1,13 +1,12 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import type { GitOptions } from '../git.ts';
-import { git } from '../git.ts';
+import { type GitOptions, git } from '../git.ts';
 import { holds, separated } from '../git-answers.ts';
 import { addedWords } from './checks/unpublished.ts';
 import { isDownload, readWorktrees, type Worktree } from './clone-refs.ts';
 import { inPublish, type WorkRequest } from './import.ts';
-import type { Work } from './snapshot.ts';
 import { changedPaths } from './staging/index-files.ts';
+import type { Work } from './work.ts';
 
 /** Repositories besides the clone's own, with work that its files lack. */
 export interface OpenRepositories {

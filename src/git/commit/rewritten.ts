@@ -1,14 +1,13 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CommitId } from '../../protocol/values/ids.ts';
-import { commitIdSchema } from '../../protocol/values/ids.ts';
+import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { withoutConversion } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { found, hasCommit, holds, line, separated } from '../git-answers.ts';
 import { commitTree, messageFor, readChecks, trailersOf } from './commit.ts';
 import { inPublish } from './import.ts';
-import type { CommittedWork, SnapshotRequest } from './snapshot.ts';
+import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
  * The last commit of a branch whose history no longer contains `commit`, because somebody has replaced it with `git push

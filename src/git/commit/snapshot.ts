@@ -6,35 +6,19 @@ import { git } from '../git.ts';
 import { joined, line } from '../git-answers.ts';
 import { complaintAboutContent } from './checks/content.ts';
 import { hasOddLines } from './checks/odd-lines.ts';
-import { type Head, hasOnlyCommitted, hasRepository, readHead } from './clone-refs.ts';
-import { commitTree, messageFor, readMessage, type Signature, trailersOf, withoutTrailers } from './commit.ts';
+import { hasOnlyCommitted, hasRepository, readHead } from './clone-refs.ts';
+import { commitTree, messageFor, readMessage, trailersOf, withoutTrailers } from './commit.ts';
 import { type Complaint, complaintAbout } from './complaint.ts';
-import { type BranchHistory, hasBase, keepCommits, readHistory, withoutCommits } from './history.ts';
+import { hasBase, keepCommits, readHistory, withoutCommits } from './history.ts';
 import { asBadResult, begin, importObjects, inPublish, type WorkRequest } from './import.ts';
 import { withoutLeftovers } from './leftovers.ts';
 import { borrowAll, borrowObjects } from './objects.ts';
-import type { IndexBase } from './staging/agent-index.ts';
 import { type Artifacts, findArtifacts, undoArtifacts } from './staging/artifacts.ts';
 import { ownChanges, removeFiles } from './staging/index-files.ts';
 import { withOwnLineEnds } from './staging/line-endings.ts';
-import { type Staged, stage } from './staging/stage.ts';
+import { stage } from './staging/stage.ts';
+import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
 import { isWorkflow } from './workflows.ts';
-
-/** The commit is pushed from `publishDir`. */
-export interface SnapshotRequest extends WorkRequest, Signature {
-  /** The task's branch, which was checked out when the agent started. */
-  readonly branch: string;
-  readonly allowWorkflows: boolean;
-  readonly isOnGitHub: boolean;
-  /** The task's own words. */
-  readonly about: string;
-}
-
-export interface CommittedWork {
-  readonly commit: CommitId;
-  /** The commits of the remote repository that it builds on: the base, and what was merged. */
-  readonly parents: readonly CommitId[];
-}
 
 /** What an agent has made in its clone. */
 export type WorkSnapshot =
@@ -136,20 +120,6 @@ export async function retake(request: SnapshotRequest, last: CommittedWork, from
   const parents = (await line(['log', '-1', '--format=%P', commit], options)).split(' ');
   const made = { message, trailers: trailersOf(request), tree: `${commit}^{tree}`, parents };
   return commitTree(request.identity, made, options);
-}
-
-/** What the agent left: commits, an index and files. */
-export interface Work {
-  readonly baseTree: string;
-  /** The tree with everything that is to be published. */
-  readonly tree: string;
-  readonly head: Head & IndexBase;
-  readonly history: BranchHistory;
-  readonly staged: Staged;
-  /** Folders in which the agent has created repositories. `tree` does not contain them. */
-  readonly nested: readonly string[];
-  /** Environment variables with which git can read the clone's objects. */
-  readonly borrowed: Record<string, string>;
 }
 
 export async function readWork(request: WorkRequest): Promise<Work> {

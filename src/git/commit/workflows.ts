@@ -4,8 +4,8 @@ import { type CommitId, shortTask, type TaskId } from '../../protocol/values/ids
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { commitTree, readMessage } from './commit.ts';
-import type { CommittedWork, SnapshotRequest } from './snapshot.ts';
 import { ownChanges } from './staging/index-files.ts';
+import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
  * Files and folders that tell CI what to run. CI reads them from every branch that is pushed, and runs them with the

@@ -3,9 +3,9 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Packed } from '../bundle.ts';
 import type { Checks, GitIdentity } from '../commit/commit.ts';
 import type { Custom } from '../commit/sign-off.ts';
-import type { CommittedWork } from '../commit/snapshot.ts';
 import type { IndexFile } from '../commit/staging/index-files.ts';
 import type { Submodules } from '../commit/submodules.ts';
+import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
 import type { Base, Borrowed, Mirrors } from '../mirror.ts';
 

@@ -2,23 +2,17 @@ import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Places } from '../../sandbox/sandbox.ts';
-import { inClone, nameOf, notesAbout } from '../clone.ts';
+import { inClone, nameOf } from '../clone.ts';
+import { notesAbout } from '../clone-notes.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
 import { othersIn, unpublishedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
 import { moveToNewHistory, replacementOf } from '../commit/rewritten.ts';
-import {
-  type CommittedWork,
-  changesSince,
-  readWork,
-  retake,
-  type SnapshotRequest,
-  takeSnapshot,
-  type WorkSnapshot,
-} from '../commit/snapshot.ts';
+import { changesSince, readWork, retake, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { type IndexFile, stagedFilesIn } from '../commit/staging/index-files.ts';
+import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { leaveOutWorkflows, type Publishable } from '../commit/workflows.ts';
 import { foldersIn, makeReadable, removeFolder, sizeOnDisk, whileAside } from '../folders.ts';
 import { type Base, type Borrowed, hasBranch } from '../mirror.ts';

@@ -1,15 +1,14 @@
 import { isPassing } from '../../base/retry.ts';
-import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import type { Permission } from '../api/writers.ts';
 import { BlockedIssues } from '../blocked/blocked-issues.ts';
 import { AskedPulls } from '../follow-up/asked-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
-import type { PullMesh } from '../follow-up/pull-mesh.ts';
 import { withFormerName } from '../former-name.ts';
 import { isOwnComment } from '../text/replies.ts';
 import { mayWrite } from '../who-may-start.ts';
@@ -18,38 +17,14 @@ import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type W
 import { Feed } from './feed.ts';
 import { type Desk, handleEvents } from './handle.ts';
 import { TriggerHistory } from './history.ts';
+import type { WatcherMesh } from './mesh.ts';
 import { type PeerLine, peerLineIn } from './peer-lines.ts';
-import { type IssueRound, relevantSince, type TriggerEvent, triggerIn } from './triggers.ts';
+import { relevantSince, type TriggerEvent, triggerIn } from './triggers.ts';
 
 /** How long to remember a person's access. */
 const permissionMs = 5 * 60_000;
 const permissionsKept = 1_000;
 const mostRefusals = 20;
-
-export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
-
-/** What watching needs from the mesh. */
-export interface WatcherMesh extends PullMesh {
-  /** `isLeft`: a part of the mesh that cannot be reached polls the repository, and takes its issues. */
-  watches(): readonly {
-    readonly key: WatchKey;
-    readonly watch: Watch;
-    readonly isOurs: boolean;
-    readonly isLeft?: true;
-  }[];
-  /** Says which watched repositories this PC can poll now. */
-  notePolls(keys: readonly WatchKey[]): Promise<void>;
-  rounds(key: TaskKey): readonly IssueRound[];
-  /** The issues of a repository that the mesh works on now. */
-  openIssues(repository: RepositoryName): readonly number[];
-  isSpecialty(name: string): boolean;
-  /** Submits the issue. Returns why that is not possible, or null. @throws ForgeError */
-  start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null>;
-  /** Passes a comment on to the agents that work on tasks whose key starts like this. */
-  say(keyStart: string, trigger: TriggerEvent): Promise<void>;
-  /** Cancels the open tasks of the key. */
-  stop(key: TaskKey, trigger: TriggerEvent): Promise<void>;
-}
 
 /** An event that was not allowed to start or stop work. */
 export interface RejectedTrigger {

@@ -5,7 +5,8 @@ import { ForgeError } from '../api/errors.ts';
 import type { RateLimit } from '../api/quota.ts';
 import type { WatchClient } from './client.ts';
 import type { Delivery } from './events.ts';
-import { type RejectedTrigger, RepositoryWatcher, type Tell, type WatcherMesh } from './repository-watcher.ts';
+import type { WatcherMesh } from './mesh.ts';
+import { type RejectedTrigger, RepositoryWatcher, type Tell } from './repository-watcher.ts';
 
 export const pollMs = 30_000;
 const longestPauseMs = 5 * 60_000;

@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { NetworkError } from './network.ts';
+import { NetworkError } from './errors.ts';
 
 /** Whether TCP can dial the address directly. A route through a relay is found again each time. */
 export function isDialable(address: string): boolean {

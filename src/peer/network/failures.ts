@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/exit.ts';
-import { NetworkError, type NetworkHandler } from './network.ts';
+import { NetworkError } from './errors.ts';
+import type { NetworkHandler } from './network.ts';
 
 /**
  * libp2p combines the errors of several addresses into one, and its messages do not mention a timeout or a wrong key.

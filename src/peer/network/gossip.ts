@@ -1,8 +1,8 @@
-import { type GossipsubOpts, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
+import { type GossipSub, type GossipsubOpts, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
 import { createTopicScoreParams } from '@chainsafe/libp2p-gossipsub/score';
+import type { Libp2p } from '@libp2p/interface';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { NetworkHandler } from './network.ts';
-import type { Node } from './node.ts';
 
 /** Far below the score at which gossipsub ignores a neighbour. */
 const heldBack = -1_000;
@@ -34,7 +34,11 @@ export const scoresBy = (
 });
 
 /** What a peer gossips that sends too much is not passed on either, so the others do not get it through this one. */
-export function limitGossip(node: Node, handler: Pick<NetworkHandler, 'mayGossip'>, topics: readonly string[]): void {
+export function limitGossip(
+  node: Libp2p<{ pubsub: GossipSub }>,
+  handler: Pick<NetworkHandler, 'mayGossip'>,
+  topics: readonly string[],
+): void {
   for (const topic of topics) {
     node.services.pubsub.topicValidators.set(topic, (_neighbour, message) =>
       message.type === 'signed' && handler.mayGossip(message.from.toString() as PeerId)

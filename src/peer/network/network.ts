@@ -75,20 +75,7 @@ export interface NetworkHandler {
   onGossip(from: PeerId, topic: Topic, data: Uint8Array): void;
 }
 
-export type NetworkErrorCode = 'listen-failed' | 'bad-address';
-
 /** The other peer has answered that it does not have a file. Any other error leaves that open. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
-}
-
-export class NetworkError extends Error {
-  override readonly name = 'NetworkError';
-  readonly code: NetworkErrorCode;
-  readonly address: string;
-  constructor(code: NetworkErrorCode, address: string, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.code = code;
-    this.address = address;
-  }
 }

@@ -1,7 +1,8 @@
 import { LastLines } from '../../base/lines.ts';
 import { spawn } from '../../base/supervisor.ts';
 import { PcTrouble } from '../pc-trouble.ts';
-import { type Exit, type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
+import type { Exit } from '../processes/exit.ts';
+import { type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
 import { AwakeClock } from './awake-clock.ts';
 
 export interface TimeLimits {

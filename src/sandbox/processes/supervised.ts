@@ -14,6 +14,7 @@ import type { ProcessLimits } from '../limits/limits.ts';
 import { scopeFor } from '../limits/scope.ts';
 import { PcTrouble } from '../pc-trouble.ts';
 import { ProjectVariable, projectOf } from './containers.ts';
+import type { Exit } from './exit.ts';
 import { ownFile } from './own-files.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { FromSupervisor, ToSupervisor } from './supervisor.ts';
@@ -37,20 +38,6 @@ export interface SupervisedCommand {
 }
 
 export type OutputStream = 'stdout' | 'stderr';
-
-export type Exit =
-  | {
-      readonly type: 'exited';
-      readonly code: number | null;
-      readonly signal: string | null;
-      /** How long the command has run, without the start of its supervisor. */
-      readonly ranMs: number;
-      /** The system has killed the command to free memory, although it used little of it. */
-      readonly isCasualty?: boolean;
-      /** See `mayLeaveServers`. */
-      readonly hasLeftServers?: true;
-    }
-  | { readonly type: 'not-started'; readonly reason: string };
 
 export interface Supervised {
   /** Resolves when no process is left, except for permitted servers, and all output has been passed on. */

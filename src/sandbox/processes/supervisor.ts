@@ -9,9 +9,9 @@ import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { LimitWatch } from '../limits/limit-watch.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { groupIn, memoryKillsIn } from '../limits/usage.ts';
+import type { Exit } from './exit.ts';
 import { ProcessTree } from './process-tree.ts';
 import { MarkVariable, readOrNull } from './processes.ts';
-import type { Exit } from './supervised.ts';
 
 export type ToSupervisor =
   | {

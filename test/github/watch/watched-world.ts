@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
-import type { WatcherMesh } from '../../../src/github/watch/repository-watcher.ts';
+import type { WatcherMesh } from '../../../src/github/watch/mesh.ts';
 import type { IssueRound } from '../../../src/github/watch/triggers.ts';
 import { Watcher } from '../../../src/github/watch/watcher.ts';
 import type { WallMs } from '../../../src/protocol/values/ids.ts';

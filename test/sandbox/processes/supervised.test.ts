@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import type { Exit } from '../../../src/sandbox/processes/exit.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { listProcesses } from '../../../src/sandbox/processes/processes.ts';
 import {
   dismissSupervisor,
-  type Exit,
   prepareSupervisor,
   type Supervised,
   supervise,

@@ -1,8 +1,8 @@
 import type { GitOptions } from '../../git.ts';
 import { found, line, separated } from '../../git-answers.ts';
 import { inPublish, type WorkRequest } from '../import.ts';
-import type { Work } from '../snapshot.ts';
 import { attributeIn, type Difference, differences, ownChanges } from '../staging/index-files.ts';
+import type { Work } from '../work.ts';
 
 /**
  * Finds changed files that contain conflict markers, unless they had them in the base or in a merged branch. As in git

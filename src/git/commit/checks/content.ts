@@ -1,7 +1,6 @@
 import { allEnded } from '../../../base/all-ended.ts';
 import type { Complaint } from '../complaint.ts';
-import type { CommittedWork, SnapshotRequest } from '../snapshot.ts';
-import type { Staged } from '../staging/stage.ts';
+import type { CommittedWork, SnapshotRequest, Staged } from '../work.ts';
 import { findLeaks } from './leaks.ts';
 import { isAttributes, largeFiles, lfsChanges } from './lfs.ts';
 

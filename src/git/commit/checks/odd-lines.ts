@@ -1,6 +1,6 @@
 import type { GitOptions } from '../../git.ts';
 import { holds } from '../../git-answers.ts';
-import type { Work } from '../snapshot.ts';
+import type { Work } from '../work.ts';
 
 /** More names may not fit on a command line. */
 const mostFiles = 500;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type GitOptions, git } from '../../git.ts';
 import { line, separated } from '../../git-answers.ts';
 import { importObjects, inPublish } from '../import.ts';
-import type { SnapshotRequest, Work } from '../snapshot.ts';
+import type { SnapshotRequest, Work } from '../work.ts';
 import { filesInTree, ownChanges, writeFiles } from './index-files.ts';
 
 /** More changed files are rarely written by hand, and their names must fit on a command line. */

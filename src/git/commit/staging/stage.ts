@@ -3,8 +3,8 @@ import { readPlainFile } from '../../../base/files/plain-file.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { holds, line, separated } from '../../git-answers.ts';
 import { readHead } from '../clone-refs.ts';
-import type { BranchHistory } from '../history.ts';
 import { inPublish, type WorkRequest } from '../import.ts';
+import type { BranchHistory, Staged } from '../work.ts';
 import { clearFlags, type IndexBase, stagedModes, takeIndex } from './agent-index.ts';
 import { takeCaseRenames } from './case-renames.ts';
 import { writtenInUtf8 } from './encodings.ts';
@@ -21,22 +21,6 @@ import {
   writeFiles,
 } from './index-files.ts';
 import { ignoreNeverWork } from './never-work.ts';
-
-export interface Staged {
-  /** For git commands on the index. */
-  readonly index: GitOptions;
-  readonly inBase: readonly IndexFile[];
-  readonly files: readonly IndexFile[];
-  /** Repositories that the agent created in the clone. */
-  readonly nested: readonly IndexFile[];
-  /** Conflicts without markers: the file still has the version of one side. */
-  readonly unresolved: readonly string[];
-  /**
-   * Files that are different in the clone: the agent changed the mode only in the index, its checkout is sparse, or it
-   * used another encoding.
-   */
-  readonly notInClone: readonly string[];
-}
 
 /** Larger than any file of patterns. */
 const maxExcludeBytes = 1024 ** 2;

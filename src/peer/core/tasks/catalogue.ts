@@ -22,7 +22,6 @@ import type { Step } from '../step/step.ts';
 import type { DurableRecord, Stored } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
 import { OpenTasks } from './open-tasks.ts';
-import { hasPublishedSession } from './saved-work.ts';
 import { Tombstones } from './tombstones.ts';
 
 /** What this peer knows of one task from its leader's summaries. Seats and leases are kept elsewhere. */
@@ -328,3 +327,7 @@ export const endedWithoutResult = ({ phase }: TaskState): boolean =>
 
 const sameStory = (a: StoryEvent, b: StoryEvent): boolean =>
   a.at === b.at && a.by === b.by && a.event === b.event && a.detail === b.detail;
+
+/** Whether a follow-up on the task's pull request could continue the agent's session. */
+export const hasPublishedSession = ({ phase, checkpoint }: TaskState): boolean =>
+  phase.name === 'done' && phase.result.pullRequest !== null && (checkpoint?.session ?? null) !== null;

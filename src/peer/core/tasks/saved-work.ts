@@ -5,7 +5,7 @@ import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';
-import type { Catalogue, Entry } from './catalogue.ts';
+import { type Catalogue, type Entry, hasPublishedSession } from './catalogue.ts';
 import { fateOf, roundOf } from './rounds.ts';
 
 /** What the next attempt continues from: the task's own saved work, else that of the round before, else a person's. */
@@ -36,10 +36,6 @@ export function unsavedWorkOf({ task, state }: Pick<Entry, 'task' | 'state'>): U
   );
   return left.at(-1) ?? (state.checkpoint === null ? (task.body.unsavedWork ?? null) : null);
 }
-
-/** Whether a follow-up on the task's pull request could continue the agent's session. */
-export const hasPublishedSession = ({ phase, checkpoint }: TaskState): boolean =>
-  phase.name === 'done' && phase.result.pullRequest !== null && (checkpoint?.session ?? null) !== null;
 
 /** Whether there may still be copies of the task's saved work. The others are removed as soon as the task ends. */
 export const isWorkLeft = (state: TaskState): boolean =>

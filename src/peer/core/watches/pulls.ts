@@ -4,8 +4,8 @@ import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type PullFacts, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
-import type { Catalogue, Entry } from '../tasks/catalogue.ts';
-import { hasPublishedSession, keptUntil, savedWorkOf } from '../tasks/saved-work.ts';
+import { type Catalogue, type Entry, hasPublishedSession } from '../tasks/catalogue.ts';
+import { keptUntil, savedWorkOf } from '../tasks/saved-work.ts';
 import type { Watches } from './watches.ts';
 
 type Now = Pick<Step, 'wallMs'>;
