@@ -25,13 +25,13 @@ const longestWaitMs = 90_000;
 /** Waits until another try is worthwhile and allowed. Throws the error if it is not temporary, or lasts too long. */
 export async function pauseAfter(error: unknown, pauseMs: number, signal: AbortSignal): Promise<void> {
   const waitMs = error instanceof Error && 'waitMs' in error ? Number(error.waitMs) : 0;
-  if (!isPassing(error) || waitMs > longestWaitMs) throw error;
+  if (!isTransient(error) || waitMs > longestWaitMs) throw error;
   // A timer may fire a millisecond before the wall clock has reached its time.
   await sleep(waitMs > 0 ? waitMs + pauseMs : pauseMs, undefined, { signal });
 }
 
 /** Whether the error is temporary: a network failure of git or of a forge. */
-export const isPassing = (error: unknown): boolean =>
+export const isTransient = (error: unknown): boolean =>
   ['network', 'timeout', 'rate-limited'].includes(codeOf(error) ?? '');
 
 /** The error's `code`: one of ours such as `network`, or the system's such as `ENOENT`. Null if it has none. */

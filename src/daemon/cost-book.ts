@@ -3,7 +3,15 @@ import { z } from 'zod';
 import { messageOf } from '../base/exit.ts';
 import { parseAs } from '../base/parse-json.ts';
 import { every } from '../base/supervisor.ts';
-import { type CostRow, costRowSchema, dayText, endedCosts, fuller, runningCosts, summed } from '../facts/costs.ts';
+import {
+  type CostRow,
+  costRowSchema,
+  dayText,
+  endedCosts,
+  mergeByMaximum,
+  runningCosts,
+  summed,
+} from '../facts/costs.ts';
 import { tasksJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
 import { readIfIntact, writeAtomically } from '../peer/home/files.ts';
@@ -75,10 +83,10 @@ export async function openCostBook(
 function updated({ seenAt, gaps, rows }: Book, ended: readonly CostRow[], nowMs: number): Book {
   const [keptFrom, firstDay] = [nowMs - defaultTiming.keepFinishedMs, dayText(nowMs - keptMs)];
   return {
-    // Until it asks a time server, a PC with an empty battery may take it for months ago.
+    // With a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(seenAt, nowMs),
     gaps: seenAt < keptFrom ? [...gaps, [seenAt, keptFrom]] : gaps,
-    rows: fuller(rows, ended).filter(({ day }) => day >= firstDay),
+    rows: mergeByMaximum(rows, ended).filter(({ day }) => day >= firstDay),
   };
 }
 

@@ -94,7 +94,7 @@ const runsIn = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { ru
  * Of each day, the version with more runs. The runs of a day only become more until its tasks are removed, so this counts
  * nothing twice and forgets nothing.
  */
-export function fuller(known: readonly CostRow[], seen: readonly CostRow[]): readonly CostRow[] {
+export function mergeByMaximum(known: readonly CostRow[], seen: readonly CostRow[]): readonly CostRow[] {
   const [before, now] = [known, seen].map((rows) => Map.groupBy(rows, ({ day }) => day));
   const days = new Set([...(before?.keys() ?? []), ...(now?.keys() ?? [])]);
   return [...days].toSorted().flatMap((day) => {

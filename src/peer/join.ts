@@ -11,7 +11,7 @@ import { isDialable } from './network/address.ts';
 import { takesConnection } from './network/dialing/probe.ts';
 import { knock } from './network/door/door.ts';
 import { type Invitation, invitationIn } from './network/door/invitation.ts';
-import { parseAnswer, requestBytes } from './network/door/words.ts';
+import { parseAnswer, requestBytes } from './network/door/messages.ts';
 
 /**
  * Joins the mesh of a join code. An invitation is shown to the peer that has made it, which hands over the key.

@@ -1,9 +1,9 @@
 import type { Now, PeerId } from '../protocol/values/ids.ts';
-import type { MemberRateLimiter } from './allowances.ts';
 import type { Core } from './core/core.ts';
 import type { Effect, Input } from './core/step/io.ts';
 import type { DurableRecord } from './core/step/stored.ts';
 import { Lanes } from './lanes.ts';
+import type { MemberRateLimiter } from './rate-limiter.ts';
 import { SleepWatch } from './sleep.ts';
 import type { Store } from './store/store.ts';
 

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { returnSpare } from '../../src/daemon/spare.ts';
+import { releaseMemory } from '../../src/daemon/release-memory.ts';
 
 it('what a busy time has left in memory is collected', async () => {
   const garbage = new WeakRef({});
   // A weak reference keeps its target until the end of the turn.
   await setImmediate();
-  await returnSpare({ shrink: () => Promise.resolve() });
+  await releaseMemory({ shrink: () => Promise.resolve() });
   expect(garbage.deref()).toBeUndefined();
 });

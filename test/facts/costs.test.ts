@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type CostRow, endedCosts, fuller, runningCosts, summed } from '../../src/facts/costs.ts';
+import { type CostRow, endedCosts, mergeByMaximum, runningCosts, summed } from '../../src/facts/costs.ts';
 import type { TaskJson } from '../../src/facts/task-json.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
@@ -37,12 +37,12 @@ it('runs without a price add nothing, and are not taken for free ones', () => {
 
 describe('what was known of a day', () => {
   it('is replaced by what has more runs, never added to it', () => {
-    expect(fuller([row('2026-03-01', 2)], [row('2026-03-01', 3)])).toEqual([row('2026-03-01', 3)]);
-    expect(fuller([row('2026-03-01', 3)], [row('2026-03-01', 3, 4)])).toEqual([row('2026-03-01', 3, 4)]);
+    expect(mergeByMaximum([row('2026-03-01', 2)], [row('2026-03-01', 3)])).toEqual([row('2026-03-01', 3)]);
+    expect(mergeByMaximum([row('2026-03-01', 3)], [row('2026-03-01', 3, 4)])).toEqual([row('2026-03-01', 3, 4)]);
   });
 
   it('stays when its tasks are removed', () => {
     const known = [row('2026-03-01', 3), row('2026-03-02', 1)];
-    expect(fuller(known, [row('2026-03-02', 2)])).toEqual([row('2026-03-01', 3), row('2026-03-02', 2)]);
+    expect(mergeByMaximum(known, [row('2026-03-02', 2)])).toEqual([row('2026-03-01', 3), row('2026-03-02', 2)]);
   });
 });

@@ -10,7 +10,7 @@ import type { PackedWork } from '../../src/git/workspace/workspace-parts.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { MarkVariable } from '../../src/sandbox/processes/processes.ts';
-import { whileStill } from '../../src/sandbox/processes/still.ts';
+import { whileSuspended } from '../../src/sandbox/processes/suspend.ts';
 import { makeRepository, person, personPushes, useFolder } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
 import { agent as agentIn, committed, requestFor, signal, workspacesIn } from './support.ts';
@@ -26,8 +26,8 @@ const elsewhere = async (): Promise<string> => {
   return (await mirrors.refresh({ url: origin, authorization: null }, null, signal)).dir;
 };
 type WhileStill = <T>(read: () => Promise<T>) => Promise<T>;
-const pack = async (whileStill: WhileStill = (read) => read()): Promise<PackedWork> => {
-  const progress = await workspace.pack({ hasSession: true, commit: null, finished: false, whileStill }, signal);
+const pack = async (whileSuspended: WhileStill = (read) => read()): Promise<PackedWork> => {
+  const progress = await workspace.pack({ hasSession: true, commit: null, finished: false, whileSuspended }, signal);
   if (progress === null) throw new Error('nothing was packed');
   return progress;
 };
@@ -61,7 +61,7 @@ describe('a checkpoint', () => {
     try {
       await waitFor('it works', () => existsSync(session));
       for (const to of ['first', 'second', 'third']) {
-        const { gitDir, session: restored } = await unpack(await pack((read) => whileStill(tree, read)), to);
+        const { gitDir, session: restored } = await unpack(await pack((read) => whileSuspended(tree, read)), to);
         const done = Number(person(gitDir, 'show', 'refs/mesh/work:n'));
         const told = Number(readFileSync(join(restored, 'n'), 'utf8') || done);
         // The next file may be written already, and not yet noted.
@@ -95,7 +95,10 @@ describe('a checkpoint', () => {
 
   test('is not made if there is nothing to save', async () => {
     expect(
-      await workspace.pack({ hasSession: true, commit: null, finished: false, whileStill: (read) => read() }, signal),
+      await workspace.pack(
+        { hasSession: true, commit: null, finished: false, whileSuspended: (read) => read() },
+        signal,
+      ),
     ).toBeNull();
   });
 
@@ -143,7 +146,11 @@ describe('a checkpoint', () => {
     using _ = vi.spyOn(Limits, 'checkpoint', 'get').mockReturnValue(1024 ** 2);
     const large = 1.5 * 1024 ** 2;
     writeFileSync(join(workspace.clone, 'large.bin'), randomBytes(large));
-    const saving = { hasSession: false, commit: null, whileStill: <T>(read: () => Promise<T>): Promise<T> => read() };
+    const saving = {
+      hasSession: false,
+      commit: null,
+      whileSuspended: <T>(read: () => Promise<T>): Promise<T> => read(),
+    };
     const error = { code: 'too-large', message: 'the work has 2 MiB, and at most 1 MiB can be saved' };
     await expect(workspace.pack({ ...saving, finished: false }, signal)).rejects.toMatchObject(error);
     const packed = await workspace.pack({ ...saving, finished: true }, signal);

@@ -33,7 +33,7 @@ describe('an agent that refers to the objects of another repository on this PC',
     const message = expect.stringMatching(reason);
     await expect(workspace.snapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
     await expect(
-      workspace.pack({ hasSession: false, commit: null, finished: false, whileStill: (read) => read() }, signal),
+      workspace.pack({ hasSession: false, commit: null, finished: false, whileSuspended: (read) => read() }, signal),
     ).rejects.toMatchObject({ message });
     // The peer cannot tell whether there is work, so it keeps the clone.
     expect(existsSync((await workspace.close(false)) ?? '')).toBe(true);

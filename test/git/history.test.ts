@@ -109,8 +109,8 @@ describe('the agent’s history is published', () => {
     const first = await open();
     agent(first, script);
     const commit = await committed(first);
-    const whileStill = <T>(read: () => Promise<T>): Promise<T> => read();
-    const progress = await first.pack({ hasSession: false, commit, finished: true, whileStill }, signal);
+    const whileSuspended = <T>(read: () => Promise<T>): Promise<T> => read();
+    const progress = await first.pack({ hasSession: false, commit, finished: true, whileSuspended }, signal);
     const saved = { file: progress?.file ?? '', base: first.base.commit, commit, withSession: false };
     const task = taskFor(at.origin, { base: 'release' });
     const again = (): Promise<Workspace> =>

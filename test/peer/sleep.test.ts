@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Core } from '../../src/peer/core/core.ts';
 import type { Input } from '../../src/peer/core/step/io.ts';
 import { Mailbox } from '../../src/peer/mailbox.ts';
+import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
 import { SleepWatch } from '../../src/peer/sleep.ts';
 import { monoMs, type Now, wallMs } from '../../src/protocol/values/ids.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Core } from '../../src/peer/core/core.ts';
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import { readClocks } from '../../src/peer/driver.ts';
 import { Mailbox } from '../../src/peer/mailbox.ts';
+import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 import type { Message } from '../../src/protocol/messages.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';

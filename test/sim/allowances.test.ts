@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { MemberRateLimiter } from '../../src/peer/allowances.ts';
 import type { Effect } from '../../src/peer/core/step/io.ts';
+import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
 import { encodeGossip, encodeMessage } from '../../src/protocol/codec.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { readyToPush } from './script.ts';

@@ -10,7 +10,7 @@ import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
 import { openCostBook } from '../../src/daemon/cost-book.ts';
 import { notifyPeople } from '../../src/daemon/notify/notify-people.ts';
 import { openSelf } from '../../src/daemon/open-self.ts';
-import { returnSpare } from '../../src/daemon/spare.ts';
+import { releaseMemory } from '../../src/daemon/release-memory.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
 import { noExtras } from '../../src/peer/control/app.ts';
 import { serveControl } from '../../src/peer/control/server.ts';
@@ -125,7 +125,7 @@ const bytesIn = (folder: string): number =>
 
 async function usage(): Promise<Usage> {
   // As a peer does every hour.
-  await returnSpare(store);
+  await releaseMemory(store);
   const { external, rss } = process.memoryUsage();
   const objects = getHeapSpaceStatistics().filter(({ space_name: name }) => !/code|trusted/.test(name));
   const heapUsed = objects.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { MemberLimit } from '../../src/peer/allowances.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
 import { createVerify, type Identity, temporaryIdentity } from '../../src/peer/home/identity.ts';
+import type { MemberLimit } from '../../src/peer/rate-limiter.ts';
 import { restore } from '../../src/peer/restore.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 import { type PeerOptions, startPeer } from '../../src/peer/start.ts';

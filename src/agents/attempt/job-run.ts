@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { allEnded } from '../../base/all-ended.ts';
 import { printable } from '../../base/lines.ts';
-import { describeComplaint } from '../../git/commit/complaint.ts';
+import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
 import { type AgentReport, hasUnheard, type Job, type PublishStep, type StopReason } from '../../protocol/agent.ts';
@@ -10,8 +10,8 @@ import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventOf } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
-import { whileStill } from '../../sandbox/processes/still.ts';
 import { dismissSupervisor, prepareSupervisor } from '../../sandbox/processes/supervised.ts';
+import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import {
@@ -291,7 +291,7 @@ export class JobRun {
       everyMs,
       report: this.#report,
       heard: () => this.notes.known,
-      whileStill: (read) => whileStill(new ProcessTree(this.#mark), read),
+      whileSuspended: (read) => whileSuspended(new ProcessTree(this.#mark), read),
       note: (text) => this.#note(text),
     });
   }
@@ -302,7 +302,7 @@ export class JobRun {
    */
   async #withChecks(workspace: Workspace, work: Finished): Promise<CommitId> {
     if (!isSaved(work) && workspace.reviewTrailer === null) return work.commit;
-    return workspace.retake(work.commit, isVerified(work.verdict), this.#signal);
+    return workspace.recreateCommit(work.commit, isVerified(work.verdict), this.#signal);
   }
 
   /**
@@ -314,7 +314,7 @@ export class JobRun {
     const verified = workspace.saved?.verified ?? null;
     const snapshot = await workspace.snapshot(this.#signal, verified);
     if (snapshot.type === 'unchanged') return this.#unchanged(null, workspace, means.publisher);
-    if (snapshot.type === 'complaint') return failed(describeComplaint(snapshot.complaint), this.#costUsd);
+    if (snapshot.type === 'complaint') return failed(describeWorkProblem(snapshot.complaint), this.#costUsd);
     return this.#publish(workspace, means, {
       commit: snapshot.commit,
       isCurrent: await workspace.fetch(this.#signal),

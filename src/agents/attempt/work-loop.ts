@@ -1,5 +1,5 @@
-import { type Complaint, complaintText, describeComplaint } from '../../git/commit/complaint.ts';
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
+import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { onlyWorkflows } from '../../git/commit/workflows.ts';
 import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
 import { testMs } from '../../project/shell/shell.ts';
@@ -200,7 +200,10 @@ export class WorkLoop {
 
   /** Falls back to the result of an earlier run of the agent. Fails if none could be published. */
   #fallBack(last: Judged, finished: Finished | null, why: string | null): WorkOutcome {
-    const reasons = [...(last.type === 'complaint' ? [describeComplaint(last.complaint)] : []), ...(why ? [why] : [])];
+    const reasons = [
+      ...(last.type === 'complaint' ? [describeWorkProblem(last.complaint)] : []),
+      ...(why ? [why] : []),
+    ];
     const reason = reasons.join('; after it was told: ');
     if (finished === null) return { type: 'failed', reason };
     this.#parts.say(`the agent did not fix what is wrong: ${reason}`);
@@ -220,7 +223,7 @@ export class WorkLoop {
     const snapshot = await workspace.snapshot(this.#signal);
     if (snapshot.type === 'unchanged') return this.#unchanged(summary);
     if (snapshot.type === 'complaint') {
-      say(describeComplaint(snapshot.complaint));
+      say(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
     const { commit } = snapshot;
@@ -236,8 +239,8 @@ export class WorkLoop {
     const isAnswer = job.task.body.source.type === 'pull';
     const files = isAnswer ? [] : await workspace.unpublished(workspace.base.commit, this.#signal);
     if (files.length === 0) return { type: 'unchanged', summary };
-    const complaint: Complaint = { code: 'only-ignored', files };
-    say(describeComplaint(complaint));
+    const complaint: WorkProblem = { code: 'only-ignored', files };
+    say(describeWorkProblem(complaint));
     return { type: 'complaint', complaint };
   }
 
@@ -367,7 +370,7 @@ export class WorkLoop {
 
 /** What to tell the agent; null if there is nothing that it could fix. */
 function problemIn(result: Judged): string | null {
-  if (result.type === 'complaint') return complaintText(result.complaint);
+  if (result.type === 'complaint') return workProblemPrompt(result.complaint);
   const verdict = result.type === 'finished' ? result.verdict : null;
   return verdict?.type === 'failed' && verdict.onBase === undefined ? fixText(verdict) : null;
 }

@@ -7,7 +7,7 @@ import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import type { CheckpointFiles } from './files.ts';
 
-export interface CheckpointerParts extends Pick<SaveOptions, 'whileStill'> {
+export interface CheckpointerParts extends Pick<SaveOptions, 'whileSuspended'> {
   readonly job: Job;
   readonly workspace: Workspace;
   /** The format of the session; null if the executor has no sessions. */
@@ -97,8 +97,8 @@ export class Checkpointer {
   }
 
   async #make(commit: CommitId | null, finished: boolean): Promise<void> {
-    const { workspace, sessionKind, whileStill, note } = this.#parts;
-    const saving = { hasSession: sessionKind !== null, commit, finished, whileStill };
+    const { workspace, sessionKind, whileSuspended, note } = this.#parts;
+    const saving = { hasSession: sessionKind !== null, commit, finished, whileSuspended };
     try {
       // Not the job's own signal, because the last checkpoint is made after the job was stopped.
       const progress = await workspace.pack(saving, AbortSignal.timeout(finished ? packFinishedMs : packMs));

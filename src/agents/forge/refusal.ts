@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
-import { codeOf, isPassing } from '../../base/retry.ts';
+import { codeOf, isTransient } from '../../base/retry.ts';
 import type { GitError } from '../../git/git.ts';
 
 /**
@@ -78,7 +78,7 @@ const ofApi: readonly Row[] = [
 /** Null if the error is not a refusal of the work, such as a problem with this PC or its login. */
 export function remedyFor(error: unknown): Remedy | null {
   if (error instanceof Refusal) return error.remedy;
-  if (isPassing(error)) return { by: 'time' };
+  if (isTransient(error)) return { by: 'time' };
   const code = codeOf(error);
   const rows = code === 'rejected' ? ofPush : code === 'invalid' || code === 'forbidden' ? ofApi : [];
   const [, remedy] = rows.find(([words]) => words.test(messageOf(error))) ?? [];

@@ -48,7 +48,7 @@ async function untilEnded(client: ControlClient, id: string, print: Printer, che
         if (isEnded(task)) return task;
       }
     } catch (error) {
-      if (!isPassing(error)) throw error;
+      if (!isTransient(error)) throw error;
       if (error.code === 'not-found') why = taskUnknown(id);
     }
     lostAt ??= performance.now();
@@ -83,7 +83,7 @@ async function* watch(client: ControlClient, id: string): AsyncGenerator<Seen> {
 }
 
 /** The peer is restarting, or has not yet received the original of a duplicate. */
-const isPassing = (error: unknown): error is ControlError =>
+const isTransient = (error: unknown): error is ControlError =>
   error instanceof ControlError && ['no-peer', 'broken', 'not-found', 'stopping'].includes(error.code);
 
 function taskContinues(id: string): CliError {

@@ -20,8 +20,8 @@ const peersShare = 1 / 250;
 
 /** Between two questions for more of a log: less often while nothing comes. */
 const logMs = { min: 500, max: 4_000 };
-/** Somebody who moves through the list does not want every log on the way. */
-const passingMs = 150;
+/** The log loads once the selection has rested this long. */
+const debounceMs = 150;
 
 const stopped = 'the peer here has stopped; waiting for it';
 const silent = 'the peer here does not answer; waiting for it';
@@ -162,7 +162,7 @@ export class StatusFeed {
 
   async #followLog(log: WantedLog): Promise<void> {
     let [offset, pauseMs] = [0, logMs.min];
-    await delay(passingMs);
+    await delay(debounceMs);
     while (this.#log === log) {
       const piece = await this.#client.log(log.task, log.attempt, offset).catch(unavailable);
       if (this.#log !== log) return;

@@ -61,7 +61,7 @@ export class MeshKeeper {
     const unsubscribe = service.subscribe((event) => {
       if (event.type === 'member-removed') look();
     });
-    // It may have heard of it before it was ready.
+    // The event can come before the subscription.
     look();
     return unsubscribe;
   }

@@ -1,7 +1,7 @@
 import { originOf } from '../../agents/attempt/prompt.ts';
 import { effective, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import { followMs } from '../../facts/groups.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
@@ -111,7 +111,7 @@ export class WatchedIssues implements WatcherMesh {
       return 'refused' in result ? result.refused : null;
     } catch (error) {
       // For example, a stranger has changed the issue since.
-      if (error instanceof ForgeError && !isPassing(error)) return error.message;
+      if (error instanceof ForgeError && !isTransient(error)) return error.message;
       throw error;
     }
   }

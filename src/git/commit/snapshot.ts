@@ -4,11 +4,10 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
 import { joined, line } from '../git-answers.ts';
-import { complaintAboutContent } from './checks/content.ts';
+import { findContentProblem } from './checks/content.ts';
 import { hasOddLines } from './checks/odd-lines.ts';
 import { hasOnlyCommitted, hasRepository, readHead } from './clone-refs.ts';
 import { commitTree, messageFor, readMessage, trailersOf, withoutTrailers } from './commit.ts';
-import { type Complaint, complaintAbout } from './complaint.ts';
 import { hasBase, keepCommits, readHistory, withoutCommits } from './history.ts';
 import { asBadResult, begin, importObjects, inPublish, type WorkRequest } from './import.ts';
 import { withoutLeftovers } from './leftovers.ts';
@@ -18,6 +17,7 @@ import { ownChanges, removeFiles } from './staging/index-files.ts';
 import { withOwnLineEnds } from './staging/line-endings.ts';
 import { stage } from './staging/stage.ts';
 import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
+import { findWorkProblem, type WorkProblem } from './work-problem.ts';
 import { isWorkflow } from './workflows.ts';
 
 /** What an agent has made in its clone. */
@@ -28,7 +28,7 @@ export type WorkSnapshot =
       readonly changesWorkflows: boolean;
     } & CommittedWork)
   | { readonly type: 'unchanged' }
-  | { readonly type: 'complaint'; readonly complaint: Complaint };
+  | { readonly type: 'complaint'; readonly complaint: WorkProblem };
 
 /**
  * Commits what the agent left in its clone on top of the base, in a new bare repository that the agent has never had
@@ -49,7 +49,7 @@ export async function takeSnapshot(request: SnapshotRequest, isCurrent: boolean)
   const isOdd = await hasOddLines(own, read, inPublish(request));
   const { work: cleaned, leftOut } = await withoutLeftovers(request, read, own);
   const work = isOdd ? await withOwnLineEnds(request, cleaned) : cleaned;
-  const complaint = await complaintAbout(request, work, isOdd);
+  const complaint = await findWorkProblem(request, work, isOdd);
   if (complaint !== null) return { type: 'complaint', complaint };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
   const { index, notInClone } = work.staged;
@@ -62,7 +62,7 @@ export async function takeSnapshot(request: SnapshotRequest, isCurrent: boolean)
   const { commit, parents } = await squash(request, work);
   const kept = isCurrent ? await keepCommits(request, work, commit) : null;
   const made = { commit: kept ?? commit, parents };
-  const about = await complaintAboutContent(request, made, work.staged);
+  const about = await findContentProblem(request, made, work.staged);
   return about === null
     ? { type: 'commit', ...made, leftOut, changesWorkflows: own.some(isWorkflow) }
     : { type: 'complaint', complaint: about };
@@ -110,7 +110,7 @@ export async function changesSince(
  * Creates the commit again in a new repository, with the current signature. Tests have run since the first time, and
  * could write to the old repository, `from`. Its objects are therefore checked when they are imported.
  */
-export async function retake(request: SnapshotRequest, last: CommittedWork, from: string): Promise<CommitId> {
+export async function recreateCommit(request: SnapshotRequest, last: CommittedWork, from: string): Promise<CommitId> {
   const { commit } = last;
   await begin(request);
   const known = last.parents.map((parent) => `^${parent}`);

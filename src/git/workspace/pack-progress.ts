@@ -33,7 +33,7 @@ export async function packProgress(pack: PackProgressRequest, saving: SaveOption
 
 async function writeBundle(
   { folder, request, committed, sessionDir }: PackProgressRequest,
-  { hasSession, finished, whileStill }: SaveOptions,
+  { hasSession, finished, whileSuspended }: SaveOptions,
 ) {
   const { scratch, clone, base, lent, signal } = request;
   const file = join(folder, 'bundle');
@@ -47,7 +47,7 @@ async function writeBundle(
     };
   };
   // A commit was made once the agent had ended, so there is nothing to pause.
-  const { session, saved } = await (committed === null ? whileStill(read) : read());
+  const { session, saved } = await (committed === null ? whileSuspended(read) : read());
   const { commit, parents: known } = saved;
   const maxBytes = finished ? Limits.finishedWork : Limits.checkpoint;
   // Other PCs get the file. `snapshot` has searched its own commits already.

@@ -1,9 +1,9 @@
 import { mkdtemp, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { workElsewhere } from '../commit/complaint.ts';
 import type { WorkRequest } from '../commit/import.ts';
 import { openRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
+import { workElsewhere } from '../commit/work-problem.ts';
 import { foldersIn, makeReadable, removeFolder } from '../folders.ts';
 
 export interface WorkPlace extends Pick<WorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {

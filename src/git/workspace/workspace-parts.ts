@@ -93,7 +93,7 @@ export interface SaveOptions {
   /** Whether only publishing is left. */
   readonly finished: boolean;
   /** Runs `read` while all processes of the agent are stopped. */
-  readonly whileStill: <T>(read: () => Promise<T>) => Promise<T>;
+  readonly whileSuspended: <T>(read: () => Promise<T>) => Promise<T>;
 }
 
 export interface PackedWork extends Packed {

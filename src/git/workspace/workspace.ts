@@ -9,7 +9,7 @@ import { othersIn, unpublishedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
 import { moveToNewHistory, replacementOf } from '../commit/rewritten.ts';
-import { changesSince, readWork, retake, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import { changesSince, readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { type IndexFile, stagedFilesIn } from '../commit/staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
@@ -246,12 +246,12 @@ export class Workspace {
    * Creates the commit again, now with all results, in a new `publishDir`: tests and the reviewer could write to the old
    * one.
    */
-  async retake(commit: CommitId, verified: boolean | null, signal: AbortSignal): Promise<CommitId> {
+  async recreateCommit(commit: CommitId, verified: boolean | null, signal: AbortSignal): Promise<CommitId> {
     return this.#within('retake-', async (scratch) => {
       const from = join(scratch, 'from.git');
       await rename(this.publishDir, from);
       const request = { ...this.#request(scratch, signal), publishDir: this.publishDir, verified };
-      return retake(request, this.#committed(commit), from);
+      return recreateCommit(request, this.#committed(commit), from);
     });
   }
 

@@ -1,6 +1,6 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../api/github.ts';
-import type { Desk } from '../watch/handle.ts';
+import type { EventContext } from '../watch/handle.ts';
 import type { TriggerHistory } from '../watch/history.ts';
 import { memoryMs } from '../watch/triggers.ts';
 import type { PullClient } from './client.ts';
@@ -26,12 +26,12 @@ export class AskedPulls {
   }
 
   /** Handles the events of pull requests. Only the follower starts tasks for them. */
-  deskFor(desk: Desk, repository: RepositoryName): Desk {
+  deskFor(context: EventContext, repository: RepositoryName): EventContext {
     const { client, mesh, history } = this.#parts;
     const own = new Map(mesh.ownPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]));
     const topicOf = (pull: number): number => own.get(pull) ?? pull;
     return {
-      ...desk,
+      ...context,
       history: {
         add: (trigger) => {
           if (!own.has(trigger.issue) && trigger.type === 'start') this.#adopted.add(trigger.issue);

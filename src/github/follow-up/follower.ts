@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { PullFacts } from '../../protocol/watch.ts';
@@ -102,7 +102,7 @@ export class Follower {
   }
 
   #report(repository: RepositoryName, { number }: OwnPull, followed: Followed, error: unknown): null {
-    if (isPassing(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
+    if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
     if (followed.problem !== messageOf(error)) this.#parts.mesh.warnOfPull(repository, number, messageOf(error));
     followed.problem = messageOf(error);
     return null;
@@ -225,7 +225,7 @@ export class Follower {
       followed.isNext ||= action.type === 'update-branch';
       return hasChanged ? 'changed' : 'done';
     } catch (error) {
-      if (!(error instanceof ForgeError) || isPassing(error) || error.code === 'unauthorized') throw error;
+      if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
       // For example, the conversation is locked. The other steps go on without this one.
       const isMerging = action.type === 'auto-merge' || action.type === 'update-branch';
       if (isMerging) mesh.warnOfMerging(repository, `#${own.number}: ${error.message}`);

@@ -1,4 +1,4 @@
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { issueIn } from '../../protocol/values/task-key.ts';
@@ -154,7 +154,7 @@ export class ProgressComments {
       }
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
-      known.memory = afterFailure(known.memory, !isPassing(error) && error.code !== 'unauthorized');
+      known.memory = afterFailure(known.memory, !isTransient(error) && error.code !== 'unauthorized');
     } finally {
       known.isBusy = false;
     }
@@ -203,7 +203,7 @@ export class ProgressComments {
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
-      return !isPassing(error);
+      return !isTransient(error);
     } finally {
       for (const known of unread) known.isBusy = false;
     }

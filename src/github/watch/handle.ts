@@ -1,4 +1,4 @@
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
@@ -20,7 +20,7 @@ import {
 } from './triggers.ts';
 
 /** What `handleEvents` needs to know and do for one watched repository. The asynchronous methods throw ForgeError. */
-export interface Desk {
+export interface EventContext {
   readonly watch: Watch;
   readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
   now(): WallMs;
@@ -58,14 +58,15 @@ export interface Desk {
  * Starts and stops work as the events ask for. Handling an event again does no harm. Returns false if GitHub did not
  * answer. All events must then be handled again.
  */
-export async function handleEvents(events: readonly IssueEvent[], desk: Desk): Promise<boolean> {
-  const watch = { ...desk.watch, since: relevantSince(desk.watch, desk.now()) };
-  const answerFor = (trigger: TriggerEvent): string | null => answerTo(trigger, desk.rounds(trigger.issue), desk.now());
+export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
+  const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
+  const answerFor = (trigger: TriggerEvent): string | null =>
+    answerTo(trigger, context.rounds(trigger.issue), context.now());
   const isOpen = (trigger: TriggerEvent): boolean =>
-    isUnhandled(trigger, desk.rounds(trigger.issue)) || answerFor(trigger) !== null;
+    isUnhandled(trigger, context.rounds(trigger.issue)) || answerFor(trigger) !== null;
   const triggers = events
-    .flatMap((event) => triggerIn(event, watch, desk.isSpecialty) ?? [])
-    .map((trigger) => asAnswer(trigger, desk.rounds(trigger.issue)));
+    .flatMap((event) => triggerIn(event, watch, context.isSpecialty) ?? [])
+    .map((trigger) => asAnswer(trigger, context.rounds(trigger.issue)));
   const issues = new Set(triggers.filter(isOpen).map(({ issue }) => issue));
   const allowed: TriggerEvent[] = [];
   // Include triggers that were handled before. For example, putting a label back cancels its removal.
@@ -74,72 +75,75 @@ export async function handleEvents(events: readonly IssueEvent[], desk: Desk): P
     const { by, event, issue } = trigger;
     if (event === 'closed') {
       // Whoever GitHub lets close an issue may end its work. A solved issue may still have other work.
-      if (!(await desk.isSolved(issue))) allowed.push(trigger);
+      if (!(await context.isSolved(issue))) allowed.push(trigger);
       return;
     }
-    const refusal = refusalOf(by, by === null || by.isBot ? null : await desk.permission(by.login), watch);
+    const refusal = refusalOf(by, by === null || by.isBot ? null : await context.permission(by.login), watch);
     if (refusal === null) allowed.push(trigger);
-    else if (trigger.type === 'stop' || isOpen(trigger)) await refuse(desk, trigger, refusal);
+    else if (trigger.type === 'stop' || isOpen(trigger)) await refuse(context, trigger, refusal);
   });
   // The latest allowed trigger decides, and it may be among those that could not be checked.
   if (!isChecked) return false;
   const clear = allowed.filter(({ isVague }) => !isVague);
-  for (const trigger of clear) desk.history.add(trigger);
-  const isDone = await all(latestOfEach(clear), (trigger) => carryOut(desk, trigger));
+  for (const trigger of clear) context.history.add(trigger);
+  const isDone = await all(latestOfEach(clear), (trigger) => carryOut(context, trigger));
   const isAnswered = await all(latestOfEach(allowed), async (trigger) => {
     const answer = answerFor(trigger);
-    if (answer !== null) await desk.answer(trigger, answer);
+    if (answer !== null) await context.answer(trigger, answer);
   });
-  const hearing = desk.followUps ?? desk.rounds;
+  const hearing = context.followUps ?? context.rounds;
   const late = triggers.filter((trigger) => isDuringWork(trigger, hearing(trigger.issue)));
   const isSeen = await all(late, async (trigger) => {
     const { by } = trigger;
-    const permission = by === null || by.isBot ? null : await desk.permission(by.login);
+    const permission = by === null || by.isBot ? null : await context.permission(by.login);
     if (refusalOf(by, permission, watch) !== null) return;
-    await desk.say(trigger);
-    await desk.react(trigger, true);
+    await context.say(trigger);
+    await context.react(trigger, true);
   });
   return isDone && isAnswered && isSeen;
 }
 
-async function carryOut(desk: Desk, trigger: TriggerEvent): Promise<void> {
+async function carryOut(context: EventContext, trigger: TriggerEvent): Promise<void> {
   // Another event may have started a task in the meantime.
-  if (!isUnhandled(trigger, desk.rounds(trigger.issue))) return;
-  const mustWait = (): boolean => trigger.type === 'start' && desk.isFull();
-  if (mustWait()) return desk.postpone(trigger.issue);
-  const refusal = await act(desk, trigger);
+  if (!isUnhandled(trigger, context.rounds(trigger.issue))) return;
+  const mustWait = (): boolean => trigger.type === 'start' && context.isFull();
+  if (mustWait()) return context.postpone(trigger.issue);
+  const refusal = await act(context, trigger);
   // Another task may have been the last one that could start.
-  if (refusal !== null && mustWait()) return desk.postpone(trigger.issue);
-  if (refusal !== null) return refuse(desk, trigger, refusal);
-  desk.tell(trigger, null);
-  if (trigger.event !== 'closed') await desk.react(trigger, true);
+  if (refusal !== null && mustWait()) return context.postpone(trigger.issue);
+  if (refusal !== null) return refuse(context, trigger, refusal);
+  context.tell(trigger, null);
+  if (trigger.event !== 'closed') await context.react(trigger, true);
 }
 
 /** Starts or stops the work. Returns why that is not possible, or null. */
-async function act(desk: Desk, trigger: TriggerEvent): Promise<string | null> {
+async function act(context: EventContext, trigger: TriggerEvent): Promise<string | null> {
   if (trigger.type === 'stop') {
-    await desk.stop(trigger);
+    await context.stop(trigger);
     return null;
   }
-  if (await endsStop(desk, trigger)) return null;
+  if (await endsStop(context, trigger)) return null;
   // Whoever writes `/peer` on a blocked issue wants the work now.
-  return trigger.event === 'label' && (await desk.isBlocked(trigger.issue)) ? null : desk.start(trigger);
+  return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
 }
 
 /**
  * Whether the trigger only asks to continue the work on an open pull request. It must not start a new task, which would
  * open another pull request.
  */
-async function endsStop({ history, rounds, wasOpen }: Desk, { issue, at, isPlain }: TriggerEvent): Promise<boolean> {
+async function endsStop(
+  { history, rounds, wasOpen }: EventContext,
+  { issue, at, isPlain }: TriggerEvent,
+): Promise<boolean> {
   const stoppedAt = history.stoppedAt(issue, at);
   if (!isPlain || stoppedAt === null) return false;
   const pull = pullStoppedAt(stoppedAt, rounds(issue));
   return pull !== null && wasOpen(pull, at);
 }
 
-async function refuse(desk: Desk, trigger: TriggerEvent, refusal: string): Promise<void> {
-  desk.tell(trigger, refusal);
-  await desk.react(trigger, false);
+async function refuse(context: EventContext, trigger: TriggerEvent, refusal: string): Promise<void> {
+  context.tell(trigger, refusal);
+  await context.react(trigger, false);
 }
 
 /** Handles every item, even if GitHub does not answer for one of them. Returns false in that case. */
@@ -149,7 +153,7 @@ async function all<T>(items: readonly T[], handle: (item: T) => Promise<void>): 
     try {
       await handle(item);
     } catch (error) {
-      if (!(error instanceof ForgeError) || !isPassing(error)) throw error;
+      if (!(error instanceof ForgeError) || !isTransient(error)) throw error;
       isDone = false;
     }
   }

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import { isBranchFor } from '../../protocol/record.ts';
 import { unlessMissing } from '../api/answers.ts';
 import { ForgeError } from '../api/errors.ts';
@@ -67,7 +67,7 @@ async function unlessRefused<T>(asked: Promise<T>): Promise<T | null> {
   try {
     return await asked;
   } catch (error) {
-    if (!(error instanceof ForgeError) || isPassing(error)) throw error;
+    if (!(error instanceof ForgeError) || isTransient(error)) throw error;
     return null;
   }
 }

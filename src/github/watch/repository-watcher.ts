@@ -1,4 +1,4 @@
-import { isPassing } from '../../base/retry.ts';
+import { isTransient } from '../../base/retry.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { keepNewest } from '../../protocol/values/keep-newest.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
@@ -15,7 +15,7 @@ import { mayWrite } from '../who-may-start.ts';
 import type { WatchClient } from './client.ts';
 import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type WatchedComment } from './events.ts';
 import { Feed } from './feed.ts';
-import { type Desk, handleEvents } from './handle.ts';
+import { type EventContext, handleEvents } from './handle.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { type PeerLine, peerLineIn } from './peer-lines.ts';
@@ -174,27 +174,27 @@ export class RepositoryWatcher {
     const last = events.findLast(
       (event) => triggerIn(event, { ...this.watch, since: wallMs(0) }, () => false) !== null,
     );
-    const desk = this.#desk();
+    const context = this.#context();
     if (last?.type === 'labeled') {
       const watch = { ...this.watch, since: last.at };
-      if (!(await handleEvents([last], { ...desk, watch, now: () => last.at })) || this.#waiting.has(issue)) return;
+      if (!(await handleEvents([last], { ...context, watch, now: () => last.at })) || this.#waiting.has(issue)) return;
     }
-    if (desk.rounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
+    if (context.rounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
       await this.#blocked.giveUp(this.watch, issue);
   }
 
   /** Returns false if the events must be handled again. @throws ForgeError */
   async handle(events: readonly IssueEvent[]): Promise<boolean> {
-    const desk = this.#desk();
+    const context = this.#context();
     const [issues, pulls] = [events.filter(({ isPull }) => !isPull), events.filter(({ isPull }) => isPull)];
-    const isDone = await handleEvents(issues, desk);
-    return (pulls.length === 0 || (await handleEvents(pulls, this.#pullDesk(desk)))) && isDone;
+    const isDone = await handleEvents(issues, context);
+    return (pulls.length === 0 || (await handleEvents(pulls, this.#pullContext(context)))) && isDone;
   }
 
-  #pullDesk(desk: Desk): Desk {
+  #pullContext(context: EventContext): EventContext {
     const [name, mesh] = [this.watch, this.#mesh];
     return {
-      ...this.#pulls.deskFor(desk, name),
+      ...this.#pulls.deskFor(context, name),
       followUps: (pull) => mesh.followUps(pullKeyPrefix(name, pull)).flatMap(({ key }) => mesh.rounds(key)),
       say: (trigger) => mesh.say(pullKeyPrefix(name, trigger.issue), trigger),
     };
@@ -207,7 +207,7 @@ export class RepositoryWatcher {
     return this.#mesh.rounds(issueKey(this.watch, issue)).some(({ pull }) => pull !== null);
   }
 
-  #desk(): Desk {
+  #context(): EventContext {
     const [name, mesh] = [this.watch, this.#mesh];
     return {
       watch: this.watch,
@@ -255,7 +255,7 @@ export class RepositoryWatcher {
     try {
       await this.#client.answer(this.watch, trigger, text);
     } catch (error) {
-      if (!(error instanceof ForgeError) || isPassing(error)) throw error;
+      if (!(error instanceof ForgeError) || isTransient(error)) throw error;
     }
   }
 

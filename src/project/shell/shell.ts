@@ -10,8 +10,8 @@ import { inWords, type LimitedExit, runLimited, type TimeLimits } from '../../sa
 import { agentEnvironment } from '../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { programIn } from '../../sandbox/processes/search-path.ts';
-import { suspend } from '../../sandbox/processes/still.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
+import { suspend } from '../../sandbox/processes/suspend.ts';
 import { homeIn, noSandbox, type Places, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { FailureCollector, type Failures } from './failures.ts';

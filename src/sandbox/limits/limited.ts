@@ -71,7 +71,7 @@ export async function runLimited(
 }
 
 /** The end of what an agent's program says on standard error. */
-export const newComplaints = (): LastLines => new LastLines(5, 300);
+export const newStderrTail = (): LastLines => new LastLines(5, 300);
 
 /** Words that follow the reason of a failure. */
 export const lastOutput = (lines: readonly string[]): string =>

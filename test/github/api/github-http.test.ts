@@ -4,7 +4,7 @@ import { type AddressInfo, connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { createForgeFor } from '../../../src/agents/forge/select.ts';
-import { isPassing } from '../../../src/base/retry.ts';
+import { isTransient } from '../../../src/base/retry.ts';
 import { checkToken } from '../../../src/github/api/access.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
@@ -81,7 +81,7 @@ describe('a rate limit', () => {
       .repository(name)
       .catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'rate-limited', status, fix: expect.stringMatching(fix) });
-    expect(isPassing(error)).toBe(true);
+    expect(isTransient(error)).toBe(true);
     expect(count(setup, 'repos/get')).toBe(1);
   });
 

@@ -1,6 +1,6 @@
 import type { Permission } from '../../../src/github/api/writers.ts';
 import type { Account, IssueEvent } from '../../../src/github/watch/events.ts';
-import { type Desk, handleEvents } from '../../../src/github/watch/handle.ts';
+import { type EventContext, handleEvents } from '../../../src/github/watch/handle.ts';
 import { TriggerHistory } from '../../../src/github/watch/history.ts';
 import type { IssueRound, TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import { type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -24,7 +24,7 @@ const permissions: Readonly<Record<string, Permission>> = {
 export const person = (login: string): Account => ({ login, id: 1, isBot: false });
 
 /** Handles events as a peer would, and records what that does. */
-export class FakeDesk implements Desk {
+export class FakeDesk implements EventContext {
   readonly watch = watch;
   readonly history = new TriggerHistory();
   readonly started: TriggerEvent[] = [];

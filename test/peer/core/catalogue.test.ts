@@ -29,7 +29,7 @@ const taskMadeAt = (ms: number): Task =>
 const first = taskMadeAt(0);
 const second = taskMadeAt(1);
 
-const audience = { tellable: (state: TaskState) => state };
+const audience = { forOlderPeers: (state: TaskState) => state };
 
 /** A catalogue with both tasks in the given states. */
 function knowing(states: readonly (readonly [TaskId, TaskState])[]): Catalogue {

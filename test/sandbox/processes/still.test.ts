@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { MarkVariable } from '../../../src/sandbox/processes/processes.ts';
-import { whileStill } from '../../../src/sandbox/processes/still.ts';
+import { whileSuspended } from '../../../src/sandbox/processes/suspend.ts';
 import { alive, useFolder } from '../../agents/support.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -38,7 +38,7 @@ test('all processes of a run are paused while its files are read, and resumed af
       }
     });
     for (let round = 0; round < 3; round += 1) {
-      const during = await whileStill(tree, async () => {
+      const during = await whileSuspended(tree, async () => {
         const before = counts();
         for (let i = 0; i < 20; i += 1) execFileSync('true');
         expect(counts()).toBe(before);
@@ -46,7 +46,7 @@ test('all processes of a run are paused while its files are read, and resumed af
       });
       await grown(during);
     }
-    await expect(whileStill(tree, () => Promise.reject(new Error('it fails')))).rejects.toThrow('it fails');
+    await expect(whileSuspended(tree, () => Promise.reject(new Error('it fails')))).rejects.toThrow('it fails');
     await grown(counts());
   } finally {
     await tree.kill();
@@ -90,14 +90,14 @@ const letChildRun = (): Buffer => execFileSync('sh', ['-c', ': > pipe'], { cwd: 
 
 test.skipIf(noVforks)('a process that waits for a child started by vfork does not hold up the reading', () =>
   inVfork(async (_, tree) => {
-    expect(await whileStill(tree, async () => 'read')).toBe('read');
+    expect(await whileSuspended(tree, async () => 'read')).toBe('read');
     letChildRun();
   }),
 );
 
 test.skipIf(noVforks)('such a process stops as soon as it no longer waits for its child', () =>
   inVfork(async (parent, tree) => {
-    await whileStill(tree, async () => {
+    await whileSuspended(tree, async () => {
       // As if the child had started too late to be found.
       for (const pid of tree.scan()) if (pid !== parent.pid) process.kill(pid, 'SIGCONT');
       letChildRun();

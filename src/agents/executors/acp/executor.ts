@@ -8,7 +8,7 @@ import { readPlainFile } from '../../../base/files/plain-file.ts';
 import { parseAs } from '../../../base/parse-json.ts';
 import { addUsd, usdText } from '../../../protocol/values/money.ts';
 import { costSchema } from '../../../protocol/values/schemas.ts';
-import { cutShort, lastOutput, newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
+import { cutShort, lastOutput, newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
 import { JsonLines } from '../cli/json-lines.ts';
@@ -71,7 +71,7 @@ export class AcpExecutor implements Executor {
     };
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
-    const [writer, lines, complaints] = [messages.writable.getWriter(), new JsonLines(), newComplaints()];
+    const [writer, lines, stderrTail] = [messages.writable.getWriter(), new JsonLines(), newStderrTail()];
     const over = new AbortController();
     const stop = (): void => {
       conversation.stop();
@@ -115,7 +115,7 @@ export class AcpExecutor implements Executor {
             isProgress = stream === 'stdout';
             if ('json' in read) writer.write(read.json as AnyMessage).catch(() => {});
             else for (const event of read.events) onEvent(event);
-            if (stream === 'stderr') complaints.push(piece);
+            if (stream === 'stderr') stderrTail.push(piece);
           },
           () => isProgress,
         ),
@@ -137,8 +137,8 @@ export class AcpExecutor implements Executor {
     if (exit.type !== 'exited') return failed(`the agent ${cutShort(exit.type, limits)}`);
     const how = exit.signal ?? `exit code ${exit.code}`;
     return (
-      missingProgram(exit, complaints.all, context.isConfined) ??
-      failed(`the agent ended with ${how} without a result${lastOutput(complaints.all)}`)
+      missingProgram(exit, stderrTail.all, context.isConfined) ??
+      failed(`the agent ended with ${how} without a result${lastOutput(stderrTail.all)}`)
     );
   }
 }

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { writeFresh } from '../../../base/files/fresh-file.ts';
 import { nodeProgram } from '../../../base/node-program.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
-import { cutShort, type LimitedExit, lastOutput, newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
+import { cutShort, type LimitedExit, lastOutput, newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { ownFile } from '../../../sandbox/processes/own-files.ts';
@@ -85,7 +85,7 @@ export class AnthropicExecutor implements Executor {
       input.close();
     });
     if (exit.type === 'interrupted') return { type: 'interrupted' };
-    return heard.ended ?? { type: 'failed', reason: `${reasonOf(exit, context)}${lastOutput(heard.complaints.all)}` };
+    return heard.ended ?? { type: 'failed', reason: `${reasonOf(exit, context)}${lastOutput(heard.stderrTail.all)}` };
   }
 
   async #command(context: ExecutorContext, order: string, stdin: string): Promise<SupervisedCommand> {
@@ -119,7 +119,7 @@ export class AnthropicExecutor implements Executor {
 /** Collects what the agent program reports. */
 class Heard {
   ended: Ended | null = null;
-  readonly complaints = newComplaints();
+  readonly stderrTail = newStderrTail();
   readonly #onEvent: (event: ExecutorEvent) => void;
   readonly #onWords: (key: string) => void;
 
@@ -147,7 +147,7 @@ class Heard {
 
   complaint(line: string): void {
     this.#onEvent({ type: 'output', line, stream: 'stderr' });
-    this.complaints.push(line);
+    this.stderrTail.push(line);
   }
 }
 

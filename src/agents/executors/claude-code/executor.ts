@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
+import { newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { type Driven, drive, type RunOutcome } from '../cli/driver.ts';
 import { declined, noted } from '../cli/output.ts';
@@ -133,7 +133,7 @@ export class ClaudeCodeExecutor implements Executor {
     const input = canHear(abilities) ? await openHearing(context, start.text) : null;
     const fed = input === null ? command : { ...command, stdin: input.path };
     const transcript = new ClaudeTranscript(seenCwd, { isPlan: paid === null });
-    const complaints = newComplaints();
+    const stderrTail = newStderrTail();
     const refused = new AbortController();
     const exit = await runLimited(
       await confine(fed, { ...needs, readable: program.readable, writable: [] }),
@@ -141,7 +141,7 @@ export class ClaudeCodeExecutor implements Executor {
       AbortSignal.any([signal, refused.signal]),
       (line, stream) => {
         for (const event of transcript.take(line, stream)) onEvent(event);
-        if (stream === 'stderr') complaints.push(line);
+        if (stream === 'stderr') stderrTail.push(line);
         if (transcript.isLoginRefused) refused.abort();
         if (transcript.heard !== null) input?.heard(transcript.heard);
         if (transcript.result !== null) input?.end();
@@ -153,13 +153,13 @@ export class ClaudeCodeExecutor implements Executor {
     });
     if (transcript.result !== null) paid?.meter.correct(priceFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
-    const option = transcript.result === null ? refusedOption(complaints.all.join('\n')) : null;
+    const option = transcript.result === null ? refusedOption(stderrTail.all.join('\n')) : null;
     if (option !== null) {
       return this.#abilities.refuse(option)
         ? this.#try(run, start)
         : declined(unfit(claudeCode, `Claude Code ${abilities.version} has no option ${option}`), onEvent);
     }
-    const said = { transcript, complaints: complaints.all, limitEnd: paid?.refusals.until ?? null };
+    const said = { transcript, stderrTail: stderrTail.all, limitEnd: paid?.refusals.until ?? null };
     return outcomeOf({ exit, ...said, limits, login, now: wallMs(Date.now()) });
   }
 }

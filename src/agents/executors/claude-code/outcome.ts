@@ -12,7 +12,7 @@ export interface ClaudeExit {
   readonly exit: LimitedExit;
   readonly transcript: Pick<ClaudeTranscript, 'result' | 'apiError' | 'isLoginRefused' | 'planLimit'>;
   /** The last lines of standard error. */
-  readonly complaints: readonly string[];
+  readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: ClaudeLogin;
   /** When the API's own limit ends, according to its response headers. */
@@ -38,7 +38,7 @@ export function outcomeOf(ended: ClaudeExit): RunOutcome {
   if (result?.is_error === true) return outcomeOfError(result, ended);
   const told = result === null ? ' without a result' : '';
   return failed(
-    `Claude Code ended with ${exit.signal ?? `exit code ${exit.code}`}${told}${lastOutput(ended.complaints)}`,
+    `Claude Code ended with ${exit.signal ?? `exit code ${exit.code}`}${told}${lastOutput(ended.stderrTail)}`,
   );
 }
 

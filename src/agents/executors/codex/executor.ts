@@ -1,7 +1,7 @@
 import { run as runProgram } from '../../../base/run.ts';
 import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { newComplaints, runLimited } from '../../../sandbox/limits/limited.ts';
+import { newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
 import { Asked } from '../cli/asked.ts';
 import { type Driven, drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
 import { declined, noted, planUsed } from '../cli/output.ts';
@@ -126,7 +126,7 @@ export class CodexExecutor implements Executor {
       start,
     );
     const transcript = new CodexTranscript(seenCwd);
-    const complaints = newComplaints();
+    const stderrTail = newStderrTail();
     const over = new AbortController();
     const follow = (): boolean => {
       const refusal = paid?.api.refusal ?? null;
@@ -146,7 +146,7 @@ export class CodexExecutor implements Executor {
       AbortSignal.any([signal, over.signal]),
       (line, stream) => {
         for (const event of transcript.take(line, stream)) onEvent(event);
-        if (stream === 'stderr') complaints.push(line);
+        if (stream === 'stderr') stderrTail.push(line);
       },
       () => transcript.madeProgress,
       follow,
@@ -156,7 +156,7 @@ export class CodexExecutor implements Executor {
     if (paid === null && log !== null && log.calls > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
     const refusal = paid?.api.refusal ?? null;
-    const said = { transcript, log, refusal, complaints: complaints.all };
+    const said = { transcript, log, refusal, stderrTail: stderrTail.all };
     return outcomeOf({ exit, ...said, limits, login, isResumed: start.resumed !== null, now: wallMs(Date.now()) });
   }
 }

@@ -17,7 +17,7 @@ export interface CodexExit {
   /** What the API has refused, as the gate saw it; null with the CLI's own login. */
   readonly refusal: ApiAnswer | null;
   /** The last lines of standard error. */
-  readonly complaints: readonly string[];
+  readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: CodexLogin;
   readonly isResumed: boolean;
@@ -42,7 +42,7 @@ export function outcomeOf(ended: CodexExit): RunOutcome {
   if (exit.type !== 'exited') return failed(`the agent ${cutShort(exit.type, limits)}`);
   if (end?.type === 'failed') return failed(saidIn(ended));
   if (isResumed && !transcript.hasBegun && exit.signal === null) return { type: 'no-session' };
-  const last = lastOutput(ended.complaints);
+  const last = lastOutput(ended.stderrTail);
   return failed(`Codex ended with ${exit.signal ?? `exit code ${exit.code}`} without a result${last}`);
 }
 
@@ -97,8 +97,8 @@ function refusalOfLogin(ended: CodexExit): RunOutcome | null {
   // The login is read again for each run, and the person may have renewed it by then.
   if (name === 'unauthorized' || status === 401 || status === 403)
     return { type: 'quota', until: later, why: { code: 'login-rejected', login: 'codex-login', said } };
-  const isPassing = passing.has(name) || status === 429 || (status !== null && status >= 500);
-  return isPassing ? again(ended, isDown(status) || (status === null && outOfService.has(name))) : null;
+  const isTransient = passing.has(name) || status === 429 || (status !== null && status >= 500);
+  return isTransient ? again(ended, isDown(status) || (status === null && outOfService.has(name))) : null;
 }
 
 const passing = new Set([

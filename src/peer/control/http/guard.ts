@@ -2,9 +2,9 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { Context, MiddlewareHandler } from 'hono';
 import { failure } from '../app.ts';
-import { TokenBucket } from './allowance.ts';
 import { routes } from './routes.ts';
 import { isSame } from './token.ts';
+import { TokenBucket } from './token-bucket.ts';
 
 /**
  * Refuses requests from web pages. DNS rebinding makes an attacker's domain name point to this PC, and `Host` then

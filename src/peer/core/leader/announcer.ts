@@ -13,7 +13,7 @@ type StoryFacts = Pick<StoryEvent, 'attempt' | 'declined'>;
 
 /** The peers in `direct` get it directly even if the others get it by gossip. */
 export function announce(membership: Membership, summary: Summary, direct: readonly PeerId[], step: Step): void {
-  const message = { type: 'summary', summary: { ...summary, state: membership.tellable(summary.state) } } as const;
+  const message = { type: 'summary', summary: { ...summary, state: membership.forOlderPeers(summary.state) } } as const;
   step.sendAll(direct, message);
   step.broadcast(message, direct);
 }

@@ -283,7 +283,7 @@ export class Membership {
   }
 
   /** The state as every peer that is up can read it. */
-  tellable(state: TaskState): TaskState {
+  forOlderPeers(state: TaskState): TaskState {
     return state.notes === undefined || this.takeNotes(this.live()) ? state : withoutWords(state);
   }
 

@@ -54,7 +54,7 @@ const maxStoryEvents = 200;
 export class Catalogue {
   readonly tombstones: Tombstones;
   readonly open: OpenTasks;
-  readonly #membership: Pick<Membership, 'tellable'>;
+  readonly #membership: Pick<Membership, 'forOlderPeers'>;
   readonly #entries = new Map<TaskId, Entry>();
   readonly #byKey = new Map<string, TaskId[]>();
   /** The open tasks, kept separately so that looking for work does not slow down as old tasks accumulate. */
@@ -64,7 +64,7 @@ export class Catalogue {
   constructor(
     stored: Pick<Stored, 'knowledge' | 'registers' | 'tombstones'>,
     tasks: readonly Task[],
-    membership: Pick<Membership, 'tellable'>,
+    membership: Pick<Membership, 'forOlderPeers'>,
     mostOpen?: number,
   ) {
     this.#membership = membership;
@@ -210,7 +210,7 @@ export class Catalogue {
     return {
       task: id,
       version: entry.stamp.version,
-      state: this.#membership.tellable(state),
+      state: this.#membership.forOlderPeers(state),
       leader,
       stalled,
       answers: [...answers],

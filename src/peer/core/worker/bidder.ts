@@ -38,7 +38,7 @@ const recheckMs = 60_000;
  * A repository that this peer could not work on is declined for this long. Temporary causes use the shorter time below.
  */
 const noAccessMs = 10 * 60_000;
-const passingMs = 2 * 60_000;
+const transientMs = 2 * 60_000;
 
 /**
  * What this peer bids for. It answers every call for bids at once. When the reason for an earlier decline ends, it bids
@@ -263,7 +263,7 @@ export class Bidder {
     if (state !== undefined && report.type === 'failed' && !report.final) this.#interrupt(id, state, step);
     const why = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (why === undefined) return;
-    const until = wallMs(step.wallMs + (isPassing(why) ? passingMs : noAccessMs));
+    const until = wallMs(step.wallMs + (isTransient(why) ? transientMs : noAccessMs));
     const awaitsLogin = why.code === 'token-rejected' && this.#config.noGitHub?.() != null;
     this.#noAccess.set(repositoryText(body.repository), { why, until, awaitsLogin });
   }
@@ -393,5 +393,5 @@ function queueOrder({ wallMs: now }: Step): (a: Task, b: Task) => number {
 }
 
 /** Whether the cause soon ends by itself. */
-const isPassing = ({ code }: Cause): boolean =>
+const isTransient = ({ code }: Cause): boolean =>
   code === 'unreachable' || code === 'rate-limit' || code === 'mirror-in-use' || code === 'memory-full';

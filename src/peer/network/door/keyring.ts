@@ -32,7 +32,7 @@ export class Keyring {
     if (Buffer.from(key).equals(this.#current)) return false;
     this.#former = [this.#current, ...this.#former];
     this.#current = key;
-    // Whoever was removed must not come back by one.
+    // A new key revokes open invitations, so that a removed PC cannot use one.
     this.#invitations.clear();
     return true;
   }

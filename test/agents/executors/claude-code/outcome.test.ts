@@ -15,7 +15,7 @@ const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<Cl
   outcomeOf({
     exit,
     transcript: hear(lines).transcript,
-    complaints: [],
+    stderrTail: [],
     limits: { wallMs: 60_000, idleMs: 30_000, turns: 2, costUsd: null },
     login: { type: 'api-key', key: 'a key' },
     limitEnd: null,
@@ -93,7 +93,7 @@ test('a stream that broke off once does not fail the run', () => {
 
 test('a run without a result has failed, even with exit code 0', () => {
   const lines = recorded('finished').slice(0, -1);
-  expect(outcomeIn(lines, exited(0), { complaints: ['out of memory'] })).toEqual({
+  expect(outcomeIn(lines, exited(0), { stderrTail: ['out of memory'] })).toEqual({
     type: 'failed',
     reason: 'Claude Code ended with exit code 0 without a result; its last output: out of memory',
   });

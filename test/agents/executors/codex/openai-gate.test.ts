@@ -80,7 +80,7 @@ function endAfter(status: number, headers: Readonly<Record<string, string>>, tex
   return outcomeOf({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
     transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasBegun: true },
-    ...{ log: null, refusal: read.refusal, complaints: [], isResumed: false, now: wallMs(1) },
+    ...{ log: null, refusal: read.refusal, stderrTail: [], isResumed: false, now: wallMs(1) },
     limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
     login: { type: 'api-key', key: 'the key', variable: 'CODEX_API_KEY' },
   });

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Extras } from '../../../../src/peer/control/app.ts';
-import { TokenBucket } from '../../../../src/peer/control/http/allowance.ts';
 import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
+import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
 import { type ControlServer, serveControl } from '../../../../src/peer/control/server.ts';
 import type { FakeService } from '../fake-service.ts';
 

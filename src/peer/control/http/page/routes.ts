@@ -3,7 +3,7 @@ import type { Context, Hono } from 'hono';
 import { getCookie, setCookie } from 'hono/cookie';
 import type { StatusJson } from '../../json.ts';
 import type { RequestHandler } from '../../server.ts';
-import type { TokenBucket } from '../allowance.ts';
+import type { TokenBucket } from '../token-bucket.ts';
 import type { SignIns } from './sign-in.ts';
 import { page, signInPage, statusView } from './view.ts';
 

@@ -13,7 +13,7 @@ const stopWithinMs = 5_000;
  * make it read one of the person's files.
  * @throws if a process does not stop in time. `read` has not run then.
  */
-export async function whileStill<T>(tree: ProcessTree, read: () => Promise<T>): Promise<T> {
+export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T>): Promise<T> {
   const resume = await suspend(tree);
   try {
     return await read();
@@ -22,7 +22,7 @@ export async function whileStill<T>(tree: ProcessTree, read: () => Promise<T>): 
   }
 }
 
-/** Stops every process of the tree. Returns a function that continues them. @throws like `whileStill`. */
+/** Stops every process of the tree. Returns a function that continues them. @throws like `whileSuspended`. */
 export async function suspend(tree: ProcessTree): Promise<() => void> {
   const stopped = new Set<number>();
   const resume = (): void => {

@@ -11,7 +11,7 @@ import { changedPaths, filesInTree } from './staging/index-files.ts';
 import type { SnapshotRequest, Work } from './work.ts';
 
 /** Why the work in a clone cannot be published as it is. Its agent can fix each of these in a moment. */
-export type Complaint =
+export type WorkProblem =
   | { readonly code: 'unfinished-operation'; readonly operation: GitOperation }
   | { readonly code: 'conflicts'; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
@@ -29,7 +29,11 @@ export type Complaint =
   | { readonly code: 'secrets'; readonly leaks: readonly Leak[] };
 
 /** Null if the work can be published as it is. `isOdd`: see `hasOddLines`. */
-export async function complaintAbout(request: SnapshotRequest, work: Work, isOdd: boolean): Promise<Complaint | null> {
+export async function findWorkProblem(
+  request: SnapshotRequest,
+  work: Work,
+  isOdd: boolean,
+): Promise<WorkProblem | null> {
   const { clone, branch } = request;
   const operation = await readOperation(clone);
   if (operation !== null) return { code: 'unfinished-operation', operation };
@@ -120,7 +124,7 @@ async function tipsOfAgent(request: WorkRequest, head: Head): Promise<readonly T
 }
 
 /** What is wrong, for the log and for people. */
-export function describeComplaint(complaint: Complaint): string {
+export function describeWorkProblem(complaint: WorkProblem): string {
   switch (complaint.code) {
     case 'unfinished-operation':
       return `the agent left an unfinished \`git ${complaint.operation}\``;
@@ -144,10 +148,10 @@ export function describeComplaint(complaint: Complaint): string {
 }
 
 /** For the agent: what is wrong, and how to fix it. */
-export const complaintText = (complaint: Complaint): string =>
-  `Your change cannot be published yet: ${describeComplaint(complaint)}.\n\n${adviceOn(complaint)}\n`;
+export const workProblemPrompt = (complaint: WorkProblem): string =>
+  `Your change cannot be published yet: ${describeWorkProblem(complaint)}.\n\n${adviceOn(complaint)}\n`;
 
-function adviceOn(complaint: Complaint): string {
+function adviceOn(complaint: WorkProblem): string {
   switch (complaint.code) {
     case 'unfinished-operation':
       return complaint.operation === 'bisect'

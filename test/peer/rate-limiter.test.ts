@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MemberRateLimiter, usualAllowance } from '../../src/peer/allowances.ts';
+import { MemberRateLimiter, usualAllowance } from '../../src/peer/rate-limiter.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 
 const [laptop, attic] = ['laptop', 'attic'] as unknown as readonly [PeerId, PeerId];
