@@ -176,7 +176,7 @@ export const isUnbegun = ({ outcome, costUsd, checkpoints }: Attempt): boolean =
   outcome === 'refused' && costUsd === null && checkpoints.length === 0;
 
 /**
- * Without the changes of its leader, which concern nobody, and with the agent's question, which is no failure. `--json`
+ * Without the changes of its leader, which concern nobody, and with the agent's question, which is not a failure. `--json`
  * has the events as they were.
  */
 export function whatHappened({ history, attempts, question, answered }: TaskJson): TaskJson['history'] {

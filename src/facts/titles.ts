@@ -3,7 +3,7 @@ import type { TaskJson } from './task-json.ts';
 
 export type Titles = (task: Pick<TaskJson, 'key' | 'title'>) => string;
 
-/** `widgets`; empty for a task that is no issue. */
+/** `widgets`; empty for a task without an issue. */
 const nameIn = (key: string): string => issueIn(key)?.repository.split('/')[1] ?? '';
 
 /** `#7 Fix the greeting`, with the repository's name if the tasks are of several repositories. */

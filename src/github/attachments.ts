@@ -60,7 +60,7 @@ async function download(
   try {
     const headers = token === null ? {} : { authorization: `Bearer ${token}` };
     const answer = await fetch(address, { headers, signal: AbortSignal.timeout(loadMs) });
-    // Whoever may not see a file is sent to the login page.
+    // Without access to a file, GitHub redirects to the login page.
     if (!answer.ok || answer.body === null || new URL(answer.url).pathname === '/login') return null;
     const chunks: Uint8Array[] = [];
     let length = 0;

@@ -51,7 +51,7 @@ const connectMs = 10_000;
 export async function serverTrouble(own: OwnModel | null): Promise<ExecutorOutcome | null> {
   if (own === null || (await ask(own.url)) !== null) return null;
   const { host, protocol } = new URL(own.url);
-  // `nas.lan:11434` is taken for an https address.
+  // `nas.lan:11434` is parsed as an https address.
   const how = protocol === 'https:' ? ' by https, perhaps by http' : '';
   const fix = `start the server of your model: ${host} cannot be reached${how}`;
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix.slice(0, 200)] } };

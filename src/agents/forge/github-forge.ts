@@ -171,7 +171,7 @@ export class GitHubForge implements Forge {
 
   #ask(): Asked {
     const facts = this.#github.repository(this.#name);
-    // Whoever needs the answer reports the error.
+    // The caller that awaits the answer reports the error.
     facts.catch(() => {});
     return { facts, monoMs: performance.now(), wallMs: Date.now() };
   }

@@ -11,7 +11,7 @@ export interface Reference {
   readonly tree: string | null;
 }
 
-/** In characters. Longer texts are no references, and searching them for brackets would take long. */
+/** In characters. A longer text is not a reference, and searching them for brackets would take long. */
 const longest = 2_000;
 
 /**

@@ -97,7 +97,7 @@ function recordFacts(task: TaskJson, nameOf: Names, isVerbose: boolean): readonl
     ];
   return [
     ...facts,
-    // What was inferred from the issue is only a wish: any PC may take the task.
+    // What was inferred from the issue is only a preference: any PC may take the task.
     [
       requiresExplicit || requires.length === 0 ? 'requires' : 'prefers',
       `${requires.join(', ') || 'nothing'} (${requiresReason})`,

@@ -183,7 +183,7 @@ const pathsText = (paths: readonly string[]): string =>
   printable(paths.slice(0, mostNamed).join(', ')) +
   (paths.length > mostNamed ? `, and ${paths.length - mostNamed} more` : '');
 
-/** Somebody who writes "finish my parser" expects the agent to see it. */
+/** A person who writes "finish my parser" expects the agent to see it. */
 export async function noteLocalWork(context: Context, repository: Repository): Promise<void> {
   const clone = await localClone(context.cwd);
   const link = clone && (await linkTo(repository, clone, context));

@@ -46,7 +46,7 @@ function eventOf({ status, result, waiting }: TaskJson): NoticeEvent | null {
       return 'finished';
     case 'merged':
     case 'closed':
-      // Whoever merges or deletes a branch in their own folder knows it.
+      // A person who merges or deletes a local branch needs no notification.
       return result?.pullRequest ? status : 'finished';
     case 'failed':
     case 'needs-answer':

@@ -31,7 +31,7 @@ export async function otherProgram(own: string, args: readonly string[]): Promis
     return urlOf(home, program);
   const { pidAt, watchPeer } = await import('./watchdog.ts');
   const { socketPath } = await import('../../peer/home/socket.ts');
-  // The command says that another peer is running. That is no failure of a new version.
+  // The command says that another peer is running. That is not a failure of a new version.
   if ((await pidAt(socketPath(home))) !== null) return null;
   return process.exit(await watchPeer(home, cli, args, asked === 'crashed' ? 1 : 0));
 }

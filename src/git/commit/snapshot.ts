@@ -68,7 +68,7 @@ export async function takeSnapshot(request: SnapshotRequest, isCurrent: boolean)
     : { type: 'complaint', complaint: about };
 }
 
-/** A merge resolves a conflict even if it changes no file of the branch. A newer commit of others is no work. */
+/** A merge resolves a conflict even if it changes no file of the branch. Others' newer commits do not count as work. */
 function isUnchanged({ merged }: SnapshotRequest, { tree, baseTree, head, history: { parents } }: Work): boolean {
   if (parents.length === 1) return tree === baseTree;
   return merged === null && tree === head.tree && parents.some((parent) => parent === head.commit);

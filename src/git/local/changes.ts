@@ -22,7 +22,7 @@ const secretName =
 const isSecretName = (path: string): boolean =>
   secretName.test(basename(path)) && !/example|sample|template/.test(basename(path));
 
-/** Reads the clone without writing to it. Ignored files are no changes. */
+/** Reads the clone without writing to it. Skips ignored files. */
 export async function changesIn({ root, options }: LocalClone): Promise<UncommittedChanges> {
   const status = await git(['status', '--porcelain', '-z', '--untracked-files=no', '--no-renames'], options);
   const excludes = neverWork.map((pattern) => `--exclude=${pattern}`);

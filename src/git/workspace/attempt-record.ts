@@ -53,7 +53,7 @@ const artifactsSchema = z.object({
 /** Enough for a million files. */
 const maxArtifactsBytes = 256 * 1024 ** 2;
 
-/** Saves the list of files that are not the agent's work, for whoever continues from this folder. */
+/** Saves the list of files that are not the agent's work, for the attempt that continues from this folder. */
 export async function writeArtifacts(root: string, { files, pack }: Artifacts): Promise<void> {
   const record: z.infer<typeof artifactsSchema> = { files: [...files], pack: pack && basename(pack) };
   await writeFile(join(root, 'artifacts.json'), JSON.stringify(record));

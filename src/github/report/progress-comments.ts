@@ -29,7 +29,7 @@ import type { Reported } from './progress-text.ts';
 
 /** A PC that has just started knows older tasks as they were before. In this time, the other PCs tell it the news. */
 const catchUpMs = 20_000;
-/** Older results are not looked at: whoever polled before has reported them. */
+/** Older results are skipped: the previous poller has reported them. */
 const recentMs = 24 * 3_600_000;
 /** If an issue is forgotten, its comment is looked up again. */
 const issuesKept = 5_000;
@@ -91,7 +91,7 @@ export class ProgressComments {
       const fresh = { repository, issue: issue.number, wanted, memory: noMemory, tasks: 0, isBusy: false, cancel() {} };
       const known = this.#known.get(key) ?? fresh;
       const count = counts.get(key)?.length ?? 0;
-      // Another PC may have written about the new task. Whoever deleted the comment was done with the earlier one.
+      // Another PC may have written about the new task. A deleted comment belonged to the earlier one.
       if (count > known.tasks) known.memory = { ...noMemory, writtenAt: known.memory.writtenAt };
       if (count < known.tasks) known.memory = { ...known.memory, comments: null };
       known.tasks = count;

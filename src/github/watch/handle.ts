@@ -74,7 +74,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   const isChecked = await all(relevant, async (trigger) => {
     const { by, event, issue } = trigger;
     if (event === 'closed') {
-      // Whoever GitHub lets close an issue may end its work. A solved issue may still have other work.
+      // The right to close an issue includes ending its work. A solved issue may still have other work.
       if (!(await context.isSolved(issue))) allowed.push(trigger);
       return;
     }
@@ -123,7 +123,7 @@ async function act(context: EventContext, trigger: TriggerEvent): Promise<string
     return null;
   }
   if (await endsStop(context, trigger)) return null;
-  // Whoever writes `/peer` on a blocked issue wants the work now.
+  // `/peer` on a blocked issue overrides the block.
   return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
 }
 

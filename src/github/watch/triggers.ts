@@ -5,7 +5,7 @@ import { isOwnComment } from '../text/replies.ts';
 import type { Account, IssueEvent } from './events.ts';
 import { peerLineIn } from './peer-lines.ts';
 
-/** An event that asks to start or stop work on an issue. Whoever did it may not be allowed to. */
+/** An event that asks to start or stop work on an issue. Its author may lack the permission. */
 export interface TriggerEvent {
   readonly type: 'start' | 'stop';
   readonly issue: number;

@@ -54,7 +54,7 @@ interface Watched {
   problem: string | null;
   failures: number;
   isBusy: boolean;
-  /** A webhook asks this PC to look, whoever polls. */
+  /** A webhook makes this PC poll, even if another PC is the poller. */
   isAsked: boolean;
   cancel: () => void;
 }
@@ -209,7 +209,7 @@ export class Watcher {
   #fail(key: WatchKey, watched: Watched, error: unknown): void {
     const problem = messageOf(error);
     watched.failures += 1;
-    // A single lost request is no reason to let another peer poll.
+    // One failed request does not hand the polling to another peer.
     watched.canPoll &&= error instanceof ForgeError && error.code === 'network' && watched.failures < 3;
     if (watched.canPoll || watched.problem === problem) return;
     watched.problem = problem;

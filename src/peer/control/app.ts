@@ -235,7 +235,7 @@ function nextAtWork(service: PeerService, task: FoundTask): TaskId | null {
   return state === undefined || isTerminal(state) ? null : next;
 }
 
-/** Whoever retries work that was published may have meant something else. */
+/** A retry of published work may be a mistake. */
 function earlierNote({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
   if (resolution?.state === 'merged')
     return [`${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];

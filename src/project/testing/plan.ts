@@ -53,7 +53,7 @@ export async function planFor(projects: readonly Project[], changed: readonly st
 
 const idOf = ({ folder, name }: Suite): string => `${folder} ${name}`;
 
-/** Suites that a change has removed from a folder that is still there. Removing tests is no way to pass them. */
+/** Suites that a change has removed from a folder that is still there. Removed tests must not count as passed. */
 export function lostSuites(
   before: readonly Project[],
   after: readonly Project[],

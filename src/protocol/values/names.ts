@@ -4,7 +4,7 @@ export const specialtyPattern = /^[a-z0-9][a-z0-9-]{0,39}$/;
 /** The name of a PC or a mesh. Shown on terminals, so it must not contain control characters. */
 export const namePattern = /^\P{C}+$/u;
 
-/** `opus`, `claude-opus-5-6[1m]`, `anthropic/claude-opus-5.6`. No program can take it for an option. */
+/** `opus`, `claude-opus-5-6[1m]`, `anthropic/claude-opus-5.6`. No program can mistake it for an option. */
 export const modelPattern = /^[A-Za-z0-9][\w.:@/[\]-]{0,99}$/;
 export const expectedModel = 'the name of a model such as opus or gpt-6-sol, with up to 100 characters';
 

@@ -19,7 +19,7 @@ const blocks = z.array(blockSchema).max(10_000);
 const assistantSchema = z.object({
   type: z.literal('assistant'),
   message: z.object({ content: blocks }),
-  /** The kind of error, if the API has failed for good. The CLI then wrote the text itself. */
+  /** The kind of error, if the API has failed permanently. The CLI then wrote the text itself. */
   error: z.string().nullish(),
 });
 

@@ -18,7 +18,7 @@ type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
 export class ClaudeTranscript {
   /** The CLI's last event. */
   result: ResultEvent | null = null;
-  /** Why the API has failed for good, as the CLI names it: `authentication_failed`, `billing_error`, `rate_limit`, … */
+  /** Why the API has failed permanently, as the CLI names it: `authentication_failed`, `billing_error`, `rate_limit`, … */
   apiError: string | null = null;
   /**
    * The API rejects the login. Without this, the CLI would retry ten times, for minutes. After the first rejection, it

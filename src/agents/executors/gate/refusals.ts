@@ -148,7 +148,7 @@ export class Refusals {
   check<Outcome extends { readonly type: string }>(outcome: Outcome | Quota | Failed): Outcome | ExecutorOutcome {
     if (this.#misread !== null && outcome.type !== 'finished') return this.#misread;
     if (isFailed(outcome)) return this.#isDown ? outage(outcome.reason) : outcome;
-    // What is wrong with the program is no claim about the API.
+    // An error of the program says nothing about the API.
     if (!isQuota(outcome) || outcome.why.code === 'no-executor') return outcome;
     const { until, why } = outcome;
     if (this.#last === null)

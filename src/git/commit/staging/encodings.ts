@@ -11,7 +11,7 @@ const maxTextBytes = 16 * 1024 ** 2;
 
 /**
  * With the attribute `working-tree-encoding`, a file is UTF-16, for example, in every clone, and UTF-8 in git. Agents
- * often write UTF-8 into the clone. git would refuse that, or take it for Chinese. So this stores the text of such new
+ * often write UTF-8 into the clone. git would refuse that, or decode it as UTF-16. So this stores the text of such new
  * and changed files as it is. Returns them for the index.
  */
 export async function writtenInUtf8(

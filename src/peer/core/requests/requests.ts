@@ -23,7 +23,7 @@ interface Request {
   readonly peer: PeerId | null;
   /** Repeats left before the requester gets a reply, even if no peer has answered. */
   resends: number;
-  /** A wish is still repeated after its `pending` reply, until the task ends. */
+  /** A request is still repeated after its `pending` reply, until the task ends. */
   replied: boolean;
 }
 

@@ -4,7 +4,7 @@ import type { PeerEvent } from './io.ts';
 export function levelOf(event: PeerEvent, startedAtMs: number): 'debug' | 'info' | 'warn' {
   switch (event.type) {
     case 'story':
-      // After a start, other peers send older events of the story. They are no news to a reader of the log.
+      // After a start, other peers send older events of the story. A reader of the log has seen them.
       // Nobody needs to know who leads a task.
       return event.story.at >= startedAtMs && event.story.event !== 'leader' ? 'info' : 'debug';
     case 'lease':

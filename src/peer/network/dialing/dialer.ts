@@ -125,7 +125,7 @@ export class Dialer {
     this.serve(peer);
     if (!direct) return;
     this.redial.satisfied(peer);
-    // A peer that stops later is no mistake in its address.
+    // A peer that stops later does not make its address wrong.
     for (const address of this.givenAt.keys()) if (peerIn(address) === peer) this.givenAt.delete(address);
     // The network of this PC may be back, so other missing peers may be reachable too.
     this.redial.wantMissing();

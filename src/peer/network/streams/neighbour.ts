@@ -142,7 +142,7 @@ export class Neighbour {
     return this.lostGreetings >= lostGreetingsToBlame;
   }
 
-  /** A new connection is open, whoever dialled. */
+  /** A new connection is open, inbound or outbound. */
   connected(): void {
     this.hasEnded = false;
     if (this.mustSpeakFirst()) return;
