@@ -1,5 +1,6 @@
 import { quoted } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
+import { registryVariable } from '../../sandbox/files/registry-settings.ts';
 import { certificateVariables } from '../../sandbox/processes/environment.ts';
 import type { Context } from '../context.ts';
 
@@ -20,6 +21,7 @@ export const SavedVariables: readonly string[] = [
   ...['CLAUDE_CODE_OAUTH_TOKEN', 'CLAUDE_CODE_PATH', 'CLAUDE_CONFIG_DIR', 'CLAUDE_CODE_MAX_CONTEXT_TOKENS'],
   ...['CODEX_API_KEY', 'CODEX_PATH', 'CODEX_HOME', 'OPENAI_API_KEY', 'OPENAI_BASE_URL'],
   ...['HTTPS_PROXY', 'HTTP_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
+  'NPM_CONFIG_USERCONFIG',
   ...certificateVariables,
 ];
 
@@ -30,7 +32,8 @@ const heading = '# The environment of the peer that runs as a service, read at e
  * `before` is the old text, or empty. `passEnv` names further variables, which agents get.
  */
 export function savedEnvironment(before: string, env: Context['env'], passEnv: readonly string[] = []): string {
-  const now = [...new Set([...SavedVariables, ...passEnv])].flatMap((name) => {
+  const registries = Object.keys(env).filter((name) => registryVariable.test(name));
+  const now = [...new Set([...SavedVariables, ...registries, ...passEnv])].flatMap((name) => {
     const value = env[name]?.trim() ?? '';
     if (/[\r\n\0]/.test(value)) throw usageError(`${name} has several lines: set it to one`);
     return value === '' ? [] : [{ name, line: `${name}=${quoted(value)}` }];

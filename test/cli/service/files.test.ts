@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { environmentVariables } from '../../../scripts/docs/configuration.ts';
-import { namesIn, SavedVariables, savedEnvironment } from '../../../src/cli/service/environment.ts';
+import { namesIn, savedEnvironment } from '../../../src/cli/service/environment.ts';
 import { plistText } from '../../../src/cli/service/launchd.ts';
 import { ServiceFiles, type ServiceLaunch, startScript } from '../../../src/cli/service/start-script.ts';
 import { unitText } from '../../../src/cli/service/systemd.ts';
@@ -116,11 +116,17 @@ describe('the start script', () => {
 
 describe('the environment of the service', () => {
   it('has every variable that a peer reads', () => {
-    const ofTheTerminal = ['PEER_HOME', 'VIRTUAL_ENV', 'CONDA_PREFIX', 'NO_COLOR'];
+    const ofTheTerminal = ['PEER_HOME', 'VIRTUAL_ENV', 'CONDA_PREFIX', 'PEER_WATCHDOG', 'NO_COLOR'];
     const documented = Object.keys(environmentVariables).flatMap((names) => names.split(', '));
-    expect(documented.filter((name) => !SavedVariables.includes(name))).toEqual(
+    const saved = namesIn(savedEnvironment('', Object.fromEntries(documented.map((name) => [name, 'set']))));
+    expect(documented.filter((name) => !saved.includes(name))).toEqual(
       documented.filter((name) => ofTheTerminal.includes(name)),
     );
+  });
+
+  it('has the registries that the terminal names', () => {
+    const env = { GOPROXY: 'https://go.test', npm_config_registry: 'https://npm.test', GOFLAGS: '-v' };
+    expect(namesIn(savedEnvironment('', env))).toEqual(['GOPROXY', 'npm_config_registry']);
   });
 
   it('keeps values that were saved earlier or written by hand, unless they are set again', () => {
