@@ -103,13 +103,15 @@ function pipInstall(
   itself: readonly string[],
   needsPytest: boolean,
 ): Install {
+  // A half-filled environment would hide this PC's own packages. One that is committed belongs to the repository.
+  const cleanUp = project.matching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
   const pip = (name: string, all: readonly string[]): ProjectCommand => {
     const byUv = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${all.join(' ')};`;
     const byPip = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${all.join(' ')};`;
     return command(
       project,
       name,
-      `if command -v uv > /dev/null; then ${byUv} else ${byPip} fi || { rm -rf .venv; exit 1; }`,
+      `if command -v uv > /dev/null; then ${byUv} else ${byPip} fi || { ${cleanUp}exit 1; }`,
     );
   };
   // Many applications have a pyproject.toml and cannot be installed as a package.
