@@ -5,7 +5,7 @@ import { certificateVariables } from '../../sandbox/processes/environment.ts';
 import type { Context } from '../context.ts';
 
 /** What a peer reads from its environment. It gets PEER_HOME and PATH from its start script. */
-export const SavedVariables: readonly string[] = [
+const SavedVariables: readonly string[] = [
   ...[
     'PEER_MESH_KEY',
     'PEER_API_TOKEN',

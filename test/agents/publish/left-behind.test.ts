@@ -7,7 +7,8 @@ test('the pull request names what the agent left behind, also after the agent ha
   pc.opensPullRequests();
   const agent = 'echo x >> server.log; if [ -e b.txt ]; then echo fixed > b.txt; else echo b > b.txt; fi';
   const { published, job } = pc.start(agent, undefined, {
-    verify: { commands: { [pc.origin]: 'grep fixed b.txt' }, maxFixes: 1 },
+    // It passes on the base, so that its failure is the agent's to fix.
+    verify: { commands: { [pc.origin]: 'test ! -e b.txt || grep fixed b.txt' }, maxFixes: 1 },
   });
   expect(await published()).toMatchObject({ verified: true });
   expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
