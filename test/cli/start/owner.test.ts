@@ -31,6 +31,8 @@ function closed(name: string) {
       encoding: 'utf8',
       ...user,
     });
+  // An ordinary user cannot remove a closed folder. These callbacks run in reverse order.
+  onTestFinished(() => chmodSync(path, 0o700));
   return { path, peer, fix: `run \`${isRoot ? 'sudo chown -R "$USER"' : 'chmod -R u+rwX'} '${home}'\`` };
 }
 
