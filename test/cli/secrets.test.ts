@@ -38,9 +38,10 @@ test.each([
 
 test('a value beside a name in passEnv is not printed', async () => {
   const { config } = await openHome({ PEER_HOME: world.home });
-  writeFileSync(config, '{"passEnv":["DB_PASSWORD=hunter2"]}');
+  // Test files share the known secrets of their process, so this name is in no file of secrets of another test.
+  writeFileSync(config, '{"passEnv":["OWN_LOGIN=hunter2"]}');
   await world.run(['start', '--check']);
-  expect(printed()).toContain('"passEnv": "DB_PASSWORD=…" is not valid: expected the name of an environment variable');
+  expect(printed()).toContain('"passEnv": "OWN_LOGIN=…" is not valid: expected the name of an environment variable');
 });
 
 test('a join code is printed only by the command for it', async () => {
