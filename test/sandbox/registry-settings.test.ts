@@ -78,6 +78,12 @@ it('an index whose login is in .netrc is private too', async () => {
   });
 });
 
+it('corepack keeps the settings that a mirror without signatures needs', async () => {
+  const env = { COREPACK_DEFAULT_TO_LATEST: '0', COREPACK_INTEGRITY_KEYS: '0' };
+  const { variables } = await readRegistrySettings(folder.path, { ...env, COREPACK_NPM_TOKEN: 'secret' });
+  expect(variables).toEqual(env);
+});
+
 it('the mirror with which Maven blocks plain HTTP opens no port of this PC', async () => {
   mkdirSync(join(folder.path, '.m2'));
   writeFileSync(

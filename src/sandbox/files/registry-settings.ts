@@ -111,7 +111,7 @@ const filters: Readonly<Record<string, Filter>> = {
 };
 
 export const registryVariable = new RegExp(
-  `^(?:npm_config_registry|(?:COREPACK_NPM|YARN|BUN_CONFIG)_REGISTRY|YARN_NPM_REGISTRY_SERVER|(?:PIP|UV)_(?:EXTRA_)?INDEX_URL|UV_(?:DEFAULT_)?INDEX|CARGO_REGISTRIES_\\w+_INDEX|HEX_MIRROR|${goVariables.join('|')})$`,
+  `^(?:npm_config_registry|COREPACK_(?:DEFAULT_TO_LATEST|INTEGRITY_KEYS)|(?:COREPACK_NPM|YARN|BUN_CONFIG)_REGISTRY|YARN_NPM_REGISTRY_SERVER|(?:PIP|UV)_(?:EXTRA_)?INDEX_URL|UV_(?:DEFAULT_)?INDEX|CARGO_REGISTRIES_\\w+_INDEX|HEX_MIRROR|${goVariables.join('|')})$`,
   'i',
 );
 
