@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
@@ -11,13 +11,14 @@ import { type Sample, samples } from './samples.ts';
 import { writeTree } from './support.ts';
 
 const folder = useFolder();
-/** TOOLCHAINS names more folders with programs, which other tests must not find. */
-const path = [process.env.PATH, process.env.TOOLCHAINS].filter(Boolean).join(delimiter);
+/** TOOLCHAINS names more folders with programs. A test gets one of them at most, because two may hold the same tool. */
+const searchPaths = ['', ...(process.env.TOOLCHAINS?.split(delimiter) ?? [])].map((toolchain) =>
+  [process.env.PATH, toolchain].filter(Boolean).join(delimiter),
+);
 
 beforeEach(() => {
   writeTree(join(folder.path, 'home'), {});
   vi.stubEnv('HOME', join(folder.path, 'home'));
-  vi.stubEnv('PATH', path);
   for (const name of ['VIRTUAL_ENV', 'CONDA_PREFIX']) vi.stubEnv(name, undefined);
   return () => vi.unstubAllEnvs();
 });
@@ -50,25 +51,26 @@ async function setUp(files: Files) {
   };
 }
 
-async function lacks({ needs, probe }: Sample): Promise<string | undefined> {
+async function hasTools({ needs, probe = 'true' }: Sample, path: string): Promise<boolean> {
   for (const name of needs) {
-    const isThere = name.startsWith('/') ? existsSync(name) : (await programIn(path.split(delimiter), name)) !== null;
-    if (!isThere) return name;
+    const exists = name.startsWith('/') ? existsSync(name) : (await programIn(path.split(delimiter), name)) !== null;
+    if (!exists) return false;
   }
-  try {
-    if (probe !== undefined) execFileSync('/bin/sh', ['-c', probe], { stdio: 'ignore', cwd: folder.path });
-    return undefined;
-  } catch {
-    return probe;
-  }
+  return spawnSync('/bin/sh', ['-c', probe], { cwd: folder.path, env: { ...process.env, PATH: path } }).status === 0;
+}
+
+async function findSearchPath(sample: Sample): Promise<string | undefined> {
+  for (const path of searchPaths) if (await hasTools(sample, path)) return path;
+  return undefined;
 }
 
 test.for(Object.entries(samples))(
   '%s passes a correct project, and reports a planted bug',
   async ([name, sample], { skip }) => {
-    const missing = await lacks(sample);
-    if (missing !== undefined) console.log(`${name} is not tested: it needs ${missing}`);
-    skip(missing !== undefined);
+    const path = await findSearchPath(sample);
+    if (path === undefined) console.log(`${name} is not tested: it needs ${sample.probe ?? sample.needs.join(', ')}`);
+    skip(path === undefined);
+    vi.stubEnv('PATH', path);
     const run = await setUp(sample.files);
     const correct = await run();
     expect(correct.types, correct.printed).toEqual(['passed']);

@@ -38,6 +38,19 @@ const python = {
     'import unittest, count\nclass T(unittest.TestCase):\n    def test_twice(self):\n        self.assertEqual(count.twice(3), 6)\n',
 };
 
+const pyproject = '[project]\nname = "count"\nversion = "1.0.0"\nrequires-python = ">=3.9"\n';
+/** Without a build backend from an index, the package is not installed, so it lies at the top. */
+const lockedPython = (tool: string, lock: string, settings = ''): Sample => ({
+  needs: [tool, 'python3'],
+  source: 'count.py',
+  files: {
+    'count.py': python['src/count/__init__.py'],
+    'tests/test_count.py': python['tests/test_count.py'],
+    'pyproject.toml': pyproject + settings,
+    [`${tool}.lock`]: lock,
+  },
+});
+
 const java = {
   'src/main/java/Count.java': 'public class Count { static int twice(int n) { return n * 2; } }',
   'src/test/java/CountTest.java':
@@ -61,6 +74,11 @@ export const samples: Readonly<Record<string, Sample>> = {
     { 'yarn.lock': '', '.yarnrc.yml': 'nodeLinker: node-modules\nenableNetwork: false\n' },
     'yarn --version | grep -v ^1',
   ),
+  'Yarn 1': workspace(
+    'yarn',
+    { 'yarn.lock': '', '.yarnrc': 'disable-self-update-check true\n' },
+    'yarn --version | grep ^1',
+  ),
   Bun: workspace('bun', { 'bun.lock': '' }),
   unittest: { needs: ['python3'], source: 'src/count/__init__.py', files: python },
   pytest: {
@@ -70,6 +88,15 @@ export const samples: Readonly<Record<string, Sample>> = {
     // A requirement that no installer accepts, so that this PC's own pytest runs and no index is asked.
     files: { ...python, 'pytest.ini': '', 'requirements.txt': '--no-such-option' },
   },
+  uv: lockedPython(
+    'uv',
+    'version = 1\nrevision = 3\nrequires-python = ">=3.9"\n\n[[package]]\nname = "count"\nversion = "1.0.0"\nsource = { virtual = "." }\n',
+  ),
+  Poetry: lockedPython(
+    'poetry',
+    'package = []\n\n[metadata]\nlock-version = "2.1"\npython-versions = ">=3.9"\ncontent-hash = "356ea28cc0a224833d10ed4e84359208ee6800e346fb0b9d2f6e4702658123d1"\n',
+    '[tool.poetry]\npackage-mode = false\n',
+  ),
   Cargo: {
     needs: ['cargo', 'cc'],
     probe: 'cargo --version',
@@ -153,6 +180,21 @@ export const samples: Readonly<Record<string, Sample>> = {
       'src/count.php': '<?php function twice($n) { return $n * 2; }',
       'tests/CountTest.php':
         '<?php class CountTest extends PHPUnit\\Framework\\TestCase { function testTwice() { $this->assertSame(6, twice(3)); } }',
+    },
+  },
+  '.NET': {
+    needs: ['dotnet'],
+    probe: 'dotnet --list-sdks | grep ^10',
+    source: 'Program.cs',
+    files: {
+      'nuget.config': '<configuration><packageSources><clear /></packageSources></configuration>',
+      'Program.cs':
+        'static int Twice(int n) => n * 2;\nif (Twice(3) != 6) System.Console.WriteLine("Failed Twice [1 ms]");\nreturn Twice(3) - 6;',
+      // Test frameworks come from NuGet. Instead, the target that `dotnet test` calls runs the program.
+      'Count.Tests.csproj': `<Project><Import Project="Sdk.props" Sdk="Microsoft.NET.Sdk" />
+        <PropertyGroup><TargetFramework>net10.0</TargetFramework><OutputType>Exe</OutputType><IsTestProject>true</IsTestProject></PropertyGroup>
+        <Import Project="Sdk.targets" Sdk="Microsoft.NET.Sdk" />
+        <Target Name="VSTest" DependsOnTargets="Build"><Exec Command="dotnet $(TargetPath)" /></Target></Project>`,
     },
   },
   Mix: {
