@@ -13,6 +13,8 @@ export const billedKey = 'sk-ant-api03-that-is-billed';
 /** One way to log in, as a person sets it up. */
 export interface BilledLogin {
   readonly env?: Env;
+  /** The settings in `config.json`. */
+  readonly config?: Readonly<Record<string, unknown>>;
   /** By their paths in the person's home. */
   readonly files?: Readonly<Record<string, string>>;
   /** What each call must carry. */
@@ -40,9 +42,9 @@ export function moneyContract(agent: string, { args, api: kind, tools, model, lo
         call.tools.length === 0 ? turn([says('ok')], free) : turn([tools.bash(`echo ${call.turnsSoFar}`)], dear),
       [billedKey],
     );
-    const { env, files = {}, headers = {} } = login(api.url);
+    const { env, config = {}, files = {}, headers = {} } = login(api.url);
     writeFiles(home.path, files);
-    await using scene = await Scene.start([{ name: 'alpha', env: { ...env, HOME: home.path } }], args);
+    await using scene = await Scene.start([{ name: 'alpha', config, env: { ...env, HOME: home.path } }], args);
     const alpha = scene.peer('alpha');
     const wanted = ['--prompt', 'Go on for ever.', '--repo', 'acme/widgets', '--model', model];
     const { id } = await alpha.json<{ id: string }>(['submit', ...wanted, '--budget-usd', String(budgetUsd)]);

@@ -20,12 +20,25 @@ const models = (currentValue: string): acp.SessionConfigOption[] => [
   },
 ];
 
+/** Makes one call to the Messages API of the environment. Returns its cost, at $10 for a million output tokens. */
+async function callApi(): Promise<number> {
+  const { Anthropic } = await import('@anthropic-ai/sdk');
+  const { usage } = await new Anthropic().messages.create({
+    model: 'claude-sonnet-5-6',
+    max_tokens: 20_000,
+    tools: [{ name: 'bash', input_schema: { type: 'object' } }],
+    messages: [{ role: 'user', content: 'Go on.' }],
+  });
+  return usage.output_tokens / 100_000;
+}
+
 async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopReason> {
   const tell = (update: acp.SessionUpdate) => client.notify('session/update', { sessionId: 'one', update });
   const say = (said: string) => tell({ sessionUpdate: 'agent_message_chunk', content: { type: 'text', text: said } });
   const cost = (amount: number) =>
     tell({ sessionUpdate: 'usage_update', used: 1, size: 9, cost: { amount, currency: 'USD' } });
-  const shell = async (title: string): Promise<void> => {
+  /** Returns false if the client has cancelled the turn. */
+  const shell = async (title: string): Promise<boolean> => {
     const toolCall = { toolCallId: title, title };
     await tell({ sessionUpdate: 'tool_call', ...toolCall });
     const options = (['reject_once', 'allow_once'] as const).map((kind) => ({ kind, name: kind, optionId: kind }));
@@ -37,6 +50,7 @@ async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopR
     if (outcome.outcome === 'selected' && outcome.optionId === 'allow_once')
       await promisify(execFile)('sh', ['-c', title]);
     await tell({ sessionUpdate: 'tool_call_update', toolCallId: title, status: 'completed' });
+    return outcome.outcome === 'selected';
   };
   if (isLoaded && text === 'refused') return say('Error: 400 the history is odd').then(() => 'end_turn');
   switch (behaviour) {
@@ -67,6 +81,12 @@ async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopR
       await cost(isLoaded ? 3 : 1);
       if (isLoaded) await cancelled.promise;
       break;
+    case 'callsApi':
+      for (let usd = 0, isRunning = true; isRunning; isRunning = await shell('true')) {
+        usd += await callApi();
+        await cost(usd);
+      }
+      return 'cancelled';
     case 'listens':
       writeFileSync('prompt.txt', prompt);
       if (prompt.includes('left one')) break;
