@@ -1,21 +1,27 @@
-import { configDefaults, defineConfig } from 'vitest/config';
+import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compileCache } from './test/support/compile-cache.ts';
 import { testLimits } from './test/support/wait.ts';
 
+const testsIn = (...folders: readonly string[]): string[] => folders.map((folder) => `test/${folder}/**/*.test.ts`);
+
 /**
- * Tests that start no process and change nothing global, so all files can share the loaded modules. They run in threads:
- * when one ends, Node closes the files that it opened by number, even if the number has another owner by then.
+ * Tests that start no process and change nothing global. They run in threads, which tests with processes cannot: when a
+ * thread ends, Node closes the descriptors that it opened, even if they have another owner by then.
  */
-const pure = [
-  ...['protocol', 'election', 'peer/core', 'sim'],
-  ...['agents/executors/gate', 'agents/specialists', 'support/messages-api'],
-].map((folder) => `test/${folder}/**/*.test.ts`);
+const pure = testsIn(
+  'protocol',
+  'election',
+  'peer/core',
+  'sim',
+  'agents/executors/gate',
+  'agents/specialists',
+  'support/messages-api',
+);
 
 /** Tests that start thousands of git processes, or many peers. `npm test` leaves them to `npm run test:slow`. */
 const slow = [
-  ...['git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'agents/forge', 'cli/service'].map(
-    (folder) => `test/${folder}/**/*.test.ts`,
-  ),
+  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'agents/forge', 'cli/service'),
   'test/cli/{run,process,follow,logs}.test.ts',
   'test/cli/start/{background,removed,systems}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
@@ -23,57 +29,86 @@ const slow = [
   'test/scripts/demo.test.ts',
 ];
 
-/** Tests that start whole meshes (`npm run test:e2e`), containers, or other people's programs. */
-const others = [
-  ...['test/e2e/**', 'test/chaos/**', 'test/fuzz/**', 'test/soak/**', 'test/docs/commands.test.ts'],
-  ...[
-    'test/containers/podman.test.ts',
-    'test/claude-code/**',
-    'test/codex/**',
-    'test/sandbox-runtime/**',
-    'test/acp/**',
-  ],
-];
+/** Tests with whole meshes of real peers. Some also kill, stop, disconnect, attack or flood the peers. */
+const e2e = [...testsIn('e2e', 'chaos', 'fuzz'), 'test/docs/commands.test.ts'];
 
-/**
- * These modules start programs of ours. Tests use the built programs, which start two to three times as fast as the
- * sources.
- */
-const starters = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];
+const containers = ['test/containers/podman.test.ts'];
+const onDemand = [...containers, ...testsIn('soak', 'claude-code', 'codex', 'acp', 'sandbox-runtime')];
+
+/** These modules spawn our own programs. Tests use the built ones, which start two to three times as fast. */
+const spawners = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];
 
 const builtPrograms = {
   name: 'built-programs',
   transform: (code: string, id: string) =>
-    starters.some((file) => id.endsWith(`/src/${file}`))
+    spawners.some((file) => id.endsWith(`/src/${file}`))
       ? code.replaceAll('import.meta.url', JSON.stringify(new URL('dist/', import.meta.url).href))
       : null,
 };
 
-/** Isolated files would load all modules again, which takes a tenth of the time. */
-const isolate = false;
+/** Starting these end-to-end tests last would leave a core idle. */
+const longest = ['hostile-issues', 'membership', 'kill', 'commands', 'anthropic', 'storm'];
+
+/** Without the times of earlier runs, vitest starts with the largest files. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isLong = ({ moduleId, project }: TestSpecification): boolean =>
+      project.name === 'e2e' && longest.some((name) => moduleId.endsWith(`/${name}.test.ts`));
+    const sorted = await super.sort(files);
+    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
+  }
+}
+
+type Project = TestProjectInlineConfiguration;
+type Settings = NonNullable<Project['test']>;
+
+/** Many tests mostly wait for a process or a deadline, so there are more workers than cores. */
+const project = (name: string, settings: Settings): Project => ({
+  extends: false,
+  test: { name, maxWorkers: 3, maxConcurrency: 2, env: compileCache, ...testLimits, ...settings },
+});
+
+/** Test files share their modules. Isolation would load them again for each file, which takes a tenth of the time. */
+const inProcess = (name: string, settings: Settings): Project => ({
+  ...project(name, { isolate: false, setupFiles: 'test/support/seed.ts', ...settings }),
+  plugins: [builtPrograms],
+});
+
+const serial: Settings = { maxWorkers: 1, sequence: { groupOrder: 1 } };
+
+/** Tests a real third-party program, which its `install.ts` puts into a cache folder. */
+const thirdParty = (name: string, ...alsoNeeded: readonly string[]): Project =>
+  project(name, {
+    ...serial,
+    include: testsIn(name),
+    globalSetup: [name, ...alsoNeeded].map((program) => `test/${program}/install.ts`),
+  });
 
 export default defineConfig({
-  plugins: [builtPrograms],
   test: {
     globalSetup: 'test/support/build.ts',
-    setupFiles: 'test/support/seed.ts',
-    env: compileCache,
-    // Many tests mostly wait for a process or a deadline.
-    maxWorkers: 3,
-    maxConcurrency: 2,
-    ...testLimits,
+    sequence: { sequencer: LongestFirst },
     projects: [
-      { extends: true, test: { name: 'pure', include: pure, pool: 'threads', isolate } },
-      { extends: true, test: { name: 'slow', include: slow, isolate } },
-      {
-        extends: true,
-        test: {
-          name: 'processes',
-          include: ['test/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ...others, ...pure, ...slow],
-          isolate,
-        },
-      },
+      inProcess('pure', { include: pure, pool: 'threads' }),
+      inProcess('slow', { include: slow }),
+      inProcess('processes', {
+        include: ['test/**/*.test.ts'],
+        exclude: [...configDefaults.exclude, ...pure, ...slow, ...e2e, ...onDemand],
+      }),
+      project('e2e', { include: e2e, env: { ...compileCache, FUZZ_INPUTS: '20000' } }),
+      project('fuzz', { include: testsIn('fuzz'), env: { FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
+      // YEAR_TASKS sets the tasks of a compressed year, SOAK_RUNS the runs of each kill test, STRANGERS the connections.
+      project('soak', {
+        ...serial,
+        include: [...testsIn('soak'), 'test/e2e/kill.test.ts', 'test/chaos/{kill-publishing,strangers}.test.ts'],
+        env: { ...compileCache, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },
+      }),
+      project('containers', { include: containers }),
+      thirdParty('claude-code'),
+      // One test hands work over from Claude Code to Codex.
+      thirdParty('codex', 'claude-code'),
+      thirdParty('acp'),
+      thirdParty('sandbox-runtime'),
     ],
   },
 });
