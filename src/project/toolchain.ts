@@ -114,6 +114,7 @@ export function withToolchain(sandbox: Sandbox, { folders }: Toolchain): Sandbox
   if (folders.length === 0) return sandbox;
   return {
     name: sandbox.name,
+    isInPlace: sandbox.isInPlace === true,
     confine: async (command, needs, places) => {
       const { PATH = '' } = command.env;
       // An agent's own program may be a script that cannot run on an old Node of the repository.

@@ -82,6 +82,16 @@ test.for(Object.entries(samples))(
   },
 );
 
+test('the Makefile of a uv project runs through uv', async ({ skip }) => {
+  const sample = samples.uv as Sample;
+  const path = await findSearchPath(sample);
+  skip(path === undefined, 'it needs uv');
+  vi.stubEnv('PATH', path);
+  const run = await setUp({ ...sample.files, Makefile: 'test:\n\ttest -n "$$UV"\n' });
+  const { types, printed } = await run();
+  expect(types, printed).toEqual(['passed']);
+});
+
 /** Like vitest and jest, it fails without test files unless told not to. A test passes if it contains "pass". */
 const runner = `#!/bin/sh
   found=$(find . -name '*.test.js' -print -o -name '*.check.js' -print)

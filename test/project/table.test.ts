@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { findProjects, projectsAround } from '../../src/project/projects.ts';
 import { planFor } from '../../src/project/testing/plan.ts';
-import { toolchainFor } from '../../src/project/toolchain.ts';
+import { toolchainFor, withToolchain } from '../../src/project/toolchain.ts';
 import { Tree } from '../../src/project/tree.ts';
+import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
 import { writeTree } from './support.ts';
 
@@ -250,4 +251,8 @@ describe('the version that a repository names', () => {
     const { missing } = await toolchainFor([treeOf({ '.nvmrc': '97.1' })], home());
     expect(missing).toEqual({ code: 'missing-version', subject: 'node 97.1' });
   });
+});
+
+test('a pinned toolchain does not change where the sandbox shows the clone', () => {
+  expect(withToolchain(noSandbox, { folders: ['/opt/node/bin'], missing: null }).isInPlace).toBe(true);
 });

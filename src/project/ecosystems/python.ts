@@ -151,7 +151,7 @@ async function ownRunner(project: Tree, tests: readonly string[]): Promise<Proje
   if (script !== undefined) return command(project, `python3 ${script}`);
   if (project.has('manage.py')) return command(project, 'python3 manage.py test');
   const byMake = await makeTest(project);
-  if (byMake?.name === 'make test') return { ...byMake, line: `${withPython}; make test` };
+  if (byMake?.name === 'make test') return usesUv(project) ? byMake : { ...byMake, line: `${withPython}; make test` };
   if (!(await project.contains(tests, /\bunittest\b/))) return null;
   // Discovery enters only packages.
   const folder = ['tests', 'test'].find(
