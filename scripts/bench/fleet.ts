@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { frugal } from '../../src/daemon/program/start-again.ts';
+import { lowMemorySettings } from '../../src/daemon/program/start-again.ts';
 import type { BenchPeerOptions, FromBenchPeer, ToBenchPeer } from './peer.ts';
 
 type Of<Type extends FromBenchPeer['type']> = Extract<FromBenchPeer, { type: Type }>;
@@ -33,8 +33,8 @@ export class Fleet implements AsyncDisposable {
       const name = `peer-${index + 1}`;
       const given: BenchPeerOptions = { name, folder: join(this.#folder, name), meshKeyHex, ...options };
       const child = fork(fileURLToPath(new URL('peer.ts', import.meta.url)), [JSON.stringify(given)], {
-        execArgv: [...process.execArgv, frugal.option],
-        env: { ...process.env, ...frugal.env },
+        execArgv: [...process.execArgv, lowMemorySettings.option],
+        env: { ...process.env, ...lowMemorySettings.env },
       });
       const peer: BenchPeer = { name, child, known: 0 };
       child.on('message', (message: FromBenchPeer) => this.#note(peer, message));

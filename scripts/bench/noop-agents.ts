@@ -26,13 +26,13 @@ export class NoopAgents implements LiveAgents {
     this.#end(run, { type: 'done', result: { branch: 'none', commit: null, pullRequest: null }, costUsd: null });
   }
 
-  tell(): void {}
+  deliverNote(): void {}
 
   stop(run: RunId): void {
     this.#end(run, { type: 'stopped' });
   }
 
-  ended(): void {}
+  onTaskEnded(): void {}
 
   aptitude() {
     return { noAccess: null, warm: false };

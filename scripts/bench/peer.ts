@@ -4,9 +4,9 @@
  */
 
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { createVerify, temporaryIdentity } from '../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
 import { createLibp2pNetwork } from '../../src/peer/network/libp2p.ts';
-import { restore } from '../../src/peer/restore.ts';
+import { restoreState } from '../../src/peer/restore.ts';
 import { startPeer } from '../../src/peer/start.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';
@@ -51,7 +51,7 @@ const options = JSON.parse(process.argv[2] ?? '') as BenchPeerOptions;
 const nowNs = (): number => Number(process.hrtime.bigint());
 const tell = (message: FromBenchPeer): void => void process.send?.(message);
 
-const identity = { ...(await temporaryIdentity()), verify: createVerify() };
+const identity = { ...(await createTemporaryIdentity()), verify: createVerify() };
 const store = createLevelStore(options.folder);
 const service = await startPeer({
   identity,
@@ -71,7 +71,7 @@ const service = await startPeer({
     log: () => {},
   }),
   store,
-  restored: await restore(store, identity.verify),
+  restored: await restoreState(store, identity.verify),
   agents: () =>
     new NoopAgents(options.workMs, ({ task, attempt }) =>
       tell({ type: 'started', task: task.id, attempt, atNs: nowNs() }),

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { ExitCodes } from '../../src/base/exit.ts';
-import { configSchema, expected } from '../../src/peer/home/config.ts';
+import { configSchema, expectedValues } from '../../src/peer/home/config.ts';
 import { type Home, locateHome } from '../../src/peer/home/home.ts';
 import { flagsOfCommands } from './help.ts';
 
@@ -66,7 +66,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   told: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',
   costs: 'What agents have cost, for a year. `peer cost` shows it.',
   pulls: 'Written by older versions only: what people have merged, closed or dismissed. The store has that now.',
-  restingPulls: 'Which open pull requests need nothing, so that a restart costs few requests. It may be deleted.',
+  idlePulls: 'Which open pull requests need nothing, so that a restart costs few requests. It may be deleted.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
@@ -145,7 +145,12 @@ function settingRows(flags: readonly string[]): readonly (readonly string[])[] {
     const { description } = schema.unwrap();
     if (description === undefined) throw new Error(`the setting ${name} has no description in config.ts`);
     const flag = flags.find((one) => flagsFor(name).includes(one));
-    return [code(name), flag === undefined ? '' : code(flag), expected[name]?.replace(/,$/, '') ?? '', description];
+    return [
+      code(name),
+      flag === undefined ? '' : code(flag),
+      expectedValues[name]?.replace(/,$/, '') ?? '',
+      description,
+    ];
   });
 }
 

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import type { Command } from 'commander';
-import { programFor } from '../../src/cli/main.ts';
+import { createProgram } from '../../src/cli/main.ts';
 
 /** The flags of every command of `peer`. Its name is `task`, or `service install`. */
 export const flagsOfCommands = async (): Promise<ReadonlyMap<string, readonly string[]>> =>
@@ -11,7 +11,7 @@ export function wholeProgram(): Promise<Command> {
   const output = { out: () => {}, err: () => {}, show: () => {}, exit: () => {} };
   const input = { input: () => Readable.from([]), ask: null };
   const world = { env: {}, cwd: '.', isTerminal: false, columns: null, screenColumns: null, version: '' };
-  return programFor('', { ...world, ...input, ...output });
+  return createProgram('', { ...world, ...input, ...output });
 }
 
 /** Lists the subcommands of a command that has some, and not the command itself. */

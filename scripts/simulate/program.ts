@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { choice, specialties } from '../../src/cli/values.ts';
+import { createChoiceParser, parseSpecialties } from '../../src/cli/values.ts';
 import { OtherVersions, Profiles } from '../../test/sim/result.ts';
 import type { Context } from './context.ts';
 import { mutants } from './mutants/catalogue.ts';
@@ -36,12 +36,12 @@ const seed = wholeNumber(0, 2 ** 32 - 1);
 const profile = (fallback: (typeof Profiles)[number]): Option =>
   new Option('--profile <name>', `${Profiles.join(', ')}: how many faults occur`)
     .default(fallback)
-    .argParser(choice(Profiles));
+    .argParser(createChoiceParser(Profiles));
 const beside = (): Option =>
   new Option(
     '--beside <version>',
     'half of the peers have another version. released: the oldest one in use; later: one that knows more',
-  ).argParser(choice(OtherVersions));
+  ).argParser(createChoiceParser(OtherVersions));
 const minutes = (usually: string): Option =>
   new Option('--minutes <n>', `virtual minutes of tasks and faults (${usually})`).argParser(lengthIn('minutes'));
 
@@ -56,14 +56,14 @@ function programOf(context: Context): Command {
     .addOption(profile('rough'))
     .addOption(minutes('30, or more if the tasks need it').conflicts('hours'))
     .addOption(new Option('--hours <n>', 'the same in hours').argParser(lengthIn('hours')))
-    .option('--specialties <list>', 'given to the peers in turn, such as backend,testing', specialties)
+    .option('--specialties <list>', 'given to the peers in turn, such as backend,testing', parseSpecialties)
     .addOption(
       new Option(
         '--engine <name>',
         'core: virtual time; libp2p: up to 20 real peers over TCP in real time, with only stops and cuts as faults',
       )
         .default('core')
-        .argParser(choice(Engines)),
+        .argParser(createChoiceParser(Engines)),
     )
     .addOption(new Option('--mutant <id>', 'run with this deliberate mistake, see `mutants --help`').argParser(mutant))
     .addOption(beside())

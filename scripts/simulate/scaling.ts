@@ -1,4 +1,4 @@
-import { table } from '../../src/cli/output/table.ts';
+import { formatTable } from '../../src/cli/output/table.ts';
 import type { RunOptions } from '../../test/sim/result.ts';
 import type { Context } from './context.ts';
 import { bytes, plural } from './report/format.ts';
@@ -87,7 +87,7 @@ function scalingText(loads: readonly Load[], wrong: readonly string[]): string {
   ]);
   const head = ['peers', 'tasks', 'messages per peer and task', 'ratio', 'idle traffic per peer', 'ratio'];
   return [
-    table(head, rows),
+    formatTable(head, rows),
     '',
     ...(wrong.length === 0 ? ['The load of a peer does not grow with the mesh.'] : wrong),
   ].join('\n');

@@ -1,7 +1,7 @@
 import type { Argument, Command, Option } from 'commander';
 import { ExitCodes } from '../../src/base/exit.ts';
 import { aliases } from '../../src/cli/main.ts';
-import { listed, repeated, specialties, wordList } from '../../src/cli/values.ts';
+import { collectRepeated, parseCommaList, parseSpecialties, parseWordList } from '../../src/cli/values.ts';
 import { wholeProgram } from '../docs/help.ts';
 
 /** The command line: commands with their arguments and flags, and exit codes. */
@@ -48,7 +48,7 @@ function linesOfFlag(flag: Option, command: string): readonly string[] {
 }
 
 const isRepeatable = ({ parseArg, variadic }: Option): boolean =>
-  variadic || [listed, repeated, specialties, wordList].some((one) => one === parseArg);
+  variadic || [parseCommaList, collectRepeated, parseSpecialties, parseWordList].some((one) => one === parseArg);
 
 /** The words that `choice` allows. */
 const wordsOf = ({ parseArg }: Argument | Option): readonly string[] =>

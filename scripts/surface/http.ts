@@ -1,17 +1,17 @@
 import { Hono } from 'hono';
 import { z } from 'zod';
-import { issueSchema, loginSchema, rightsSchema, sightSchema } from '../../src/cli/github/view.ts';
+import { issueSchema, loginSchema, placeCheckSchema, rightsSchema } from '../../src/cli/github/view.ts';
 import {
   gitHubRoutes,
   issueSchema as issueQuestionSchema,
   placeSchema,
   repositoryNameSchema,
 } from '../../src/daemon/requests/github.ts';
-import { paths } from '../../src/daemon/requests/github-paths.ts';
+import { gitHubRoutePaths } from '../../src/daemon/requests/github-paths.ts';
 import { peerJsonSchema } from '../../src/facts/peer-json.ts';
-import { Status } from '../../src/peer/control/app.ts';
+import { HttpStatusByCode } from '../../src/peer/control/app.ts';
 import { type Route, routes, schemas } from '../../src/peer/control/http/routes.ts';
-import { metricsOf } from '../../src/peer/control/metrics.ts';
+import { collectMetrics } from '../../src/peer/control/metrics.ts';
 import { watchJsonSchema } from '../../src/peer/control/watch-shapes.ts';
 import { knownCauseSchema } from '../../src/protocol/causes.ts';
 import { FakeService } from '../../test/peer/control/fake-service.ts';
@@ -21,7 +21,7 @@ import { accepted, answered, type Schema, toJsonSchema } from './json-schema.ts'
 export const linesOfHttp = (): readonly string[] => [
   ...routes.flatMap(linesOfRoute),
   ...linesOfShapes(),
-  ...Object.entries(Status).map(([code, status]) => `error ${code} has the status ${status}`),
+  ...Object.entries(HttpStatusByCode).map(([code, status]) => `error ${code} has the status ${status}`),
 ];
 
 export function linesOfRoute(route: Route): readonly string[] {
@@ -50,15 +50,15 @@ function linesOfShapes(): readonly string[] {
 }
 
 const questions: Readonly<Record<string, z.ZodType>> = {
-  [paths.issue]: issueQuestionSchema,
-  [paths.place]: placeSchema,
-  [paths.rights]: repositoryNameSchema,
+  [gitHubRoutePaths.issue]: issueQuestionSchema,
+  [gitHubRoutePaths.place]: placeSchema,
+  [gitHubRoutePaths.rights]: repositoryNameSchema,
 };
 const answers: Readonly<Record<string, z.ZodType>> = {
-  [paths.issue]: issueSchema,
-  [paths.place]: sightSchema,
-  [paths.login]: loginSchema,
-  [paths.rights]: rightsSchema,
+  [gitHubRoutePaths.issue]: issueSchema,
+  [gitHubRoutePaths.place]: placeCheckSchema,
+  [gitHubRoutePaths.login]: loginSchema,
+  [gitHubRoutePaths.rights]: rightsSchema,
 };
 
 /** What commands ask the running peer on the control socket only. One of the two may be older than the other. */
@@ -76,7 +76,7 @@ export function linesOfSocket(): readonly string[] {
 }
 
 export const linesOfMetrics = (): readonly string[] =>
-  metricsOf(new FakeService(), new Date(0)).flatMap(({ name, type, samples }) => [
+  collectMetrics(new FakeService(), new Date(0)).flatMap(({ name, type, samples }) => [
     `metric ${name}: ${type}`,
     ...samples.flatMap(({ labels = {} }) => Object.keys(labels).map((label) => `metric ${name}{${label}}`)),
   ]);

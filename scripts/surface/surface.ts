@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { printedSchemas } from '../../src/cli/output/printed.ts';
-import { levels } from '../../src/daemon/log/log.ts';
+import { jsonOutputSchemas } from '../../src/cli/output/printed.ts';
+import { logLevels } from '../../src/daemon/log/log.ts';
 import { configSchema } from '../../src/peer/home/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { environmentVariables } from '../docs/configuration.ts';
@@ -14,12 +14,12 @@ export async function surface(): Promise<readonly string[]> {
   const { folder, ...files } = locateHome({});
   const lines = [
     ...(await linesOfCommands()),
-    ...Object.entries(printedSchemas).flatMap(([name, schema]) =>
+    ...Object.entries(jsonOutputSchemas).flatMap(([name, schema]) =>
       answered(`peer ${name} --json`, toJsonSchema(schema)),
     ),
     ...accepted('config.json', toJsonSchema(configSchema)),
     ...Object.keys(environmentVariables).flatMap((names) => names.split(', ').map((name) => `variable ${name}`)),
-    ...levels.map((level) => `variable LOG_LEVEL = ${level}`),
+    ...logLevels.map((level) => `variable LOG_LEVEL = ${level}`),
     ...Object.values(files).map((path) => `state folder: ${basename(path)}`),
     ...linesOfHttp(),
     ...linesOfSocket(),

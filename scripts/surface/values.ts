@@ -1,13 +1,13 @@
-import { askedCode, taskForCommands, taskVariables } from '../../src/agents/executors/command.ts';
+import { buildTaskFile, questionExitCode, taskVariables } from '../../src/agents/executors/command.ts';
 import { fieldsSchema } from '../../src/agents/specialists/parse.ts';
-import { plainSpecialist } from '../../src/agents/specialists/specialist.ts';
+import { defaultSpecialist } from '../../src/agents/specialists/specialist.ts';
 import { createLog } from '../../src/daemon/log/log.ts';
-import { variablesOf } from '../../src/daemon/notify/channels.ts';
+import { noticeVariables } from '../../src/daemon/notify/channels.ts';
 import { type Notice, NoticeEvents } from '../../src/daemon/notify/notice.ts';
 import { readyJson } from '../../src/daemon/ready.ts';
-import { eventJson } from '../../src/peer/control/events.ts';
+import { toEventJson } from '../../src/peer/control/events.ts';
 import type { PeerEvent } from '../../src/peer/core/step/io.ts';
-import { originOf } from '../../src/protocol/generation.ts';
+import { originGenerationOf } from '../../src/protocol/generation.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { agentEnvironment } from '../../src/sandbox/processes/environment.ts';
 import { alpha, beta, FakeService, makeView } from '../../test/peer/control/fake-service.ts';
@@ -28,8 +28,8 @@ const events: { readonly [Type in PeerEvent['type']]: Extract<PeerEvent, { type:
   task: { type: 'task', task },
   story: { type: 'story', task, story: { at: wallMs(1), by: alpha, event: 'assigned', detail: '', attempt: 1 } },
   lease: { type: 'lease', task, change: 'won', ballot: { number: 1, peer: alpha, incarnation: 1 } },
-  generation: { type: 'generation', task, generation: originOf(view.task) },
-  'fork-met': { type: 'fork-met', task, generation: originOf(view.task) },
+  generation: { type: 'generation', task, generation: originGenerationOf(view.task) },
+  'fork-met': { type: 'fork-met', task, generation: originGenerationOf(view.task) },
   'never-begun': { type: 'never-begun', task, key: body.key, title: body.title },
   watches: { type: 'watches' },
   'member-added': { type: 'member-added', peer: beta, name: 'beta' },
@@ -47,7 +47,7 @@ export function linesOfEvents(): readonly string[] {
   return [
     ...fieldsOf('log ready', readyJson(service, api)),
     ...Object.values(others).flatMap((event) => [
-      ...fieldsOf(`event ${event.type}`, eventJson(service, event)),
+      ...fieldsOf(`event ${event.type}`, toEventJson(service, event)),
       ...fieldsOf(`log ${event.type}`, logged(event)),
     ]),
   ];
@@ -74,14 +74,14 @@ const notice: Notice = {
 export const linesOfNotices = (): readonly string[] => [
   ...fieldsOf('notification', notice),
   ...NoticeEvents.map((event) => `notification.event = "${event}"`),
-  ...Object.keys(variablesOf(notice)).map((name) => `notification variable ${name}`),
+  ...Object.keys(noticeVariables(notice)).map((name) => `notification variable ${name}`),
 ];
 
 /** What a person's own agent gets and may do, and the fields of a specialist's file. */
 export const linesOfAgents = (): readonly string[] => [
   ...Object.keys({ ...agentEnvironment('', {}), ...taskVariables('', '') }).map((name) => `agent variable ${name}`),
-  ...fieldsOf('agent task file', taskForCommands({ task: view.task, attempt: 1, specialist: plainSpecialist })),
-  `agent exit code ${askedCode}: question`,
+  ...fieldsOf('agent task file', buildTaskFile({ task: view.task, attempt: 1, specialist: defaultSpecialist })),
+  `agent exit code ${questionExitCode}: question`,
   ...accepted('specialist file', toJsonSchema(fieldsSchema)),
 ];
 

@@ -7,77 +7,82 @@ import { ForgeError, type ForgeErrorCode } from '../github/api/errors.ts';
 import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { PcTrouble } from '../sandbox/pc-trouble.ts';
-import { refusalText, remedyFor } from './forge/refusal.ts';
+import { HostFaultError } from '../sandbox/pc-trouble.ts';
+import { formatRefusal, remedyFor } from './forge/refusal.ts';
 
-/** The reports that end a job. */
-export type Ending = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
+/** The final report of an attempt. */
+export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
 
-export type Failure = Extract<Ending, { type: 'failed' }>;
+export type AttemptFailure = Extract<AttemptResult, { type: 'failed' }>;
 
-export const failed = (reason: string, costUsd: number | null, final = false): Failure => ({
+export const failedResult = (reason: string, costUsd: number | null, final = false): AttemptFailure => ({
   type: 'failed',
-  reason: bounded(reason),
+  reason: truncateReason(reason),
   final,
   costUsd,
 });
 
 /**
- * The agent changed nothing. If it said why, another attempt would cost as much and end the same way: somebody may have
- * fixed it already. So `asksPerson` lets a person decide.
+ * The result for an agent that changed nothing. If the agent gave a reason (for example, the bug is already fixed), a
+ * retry would end the same way, so the failure is final. `shouldAskUser` turns the reason into a question for the user.
  */
-export function unchanged(summary: string | null, costUsd: number | null, asksPerson: boolean): Failure {
-  if (summary === null) return failed('the agent changed nothing; it said nothing', costUsd);
-  const ending = failed(`the agent changed nothing; it said: ${summary}`, costUsd, true);
-  return asksPerson
-    ? { ...ending, question: oneLine(`I found nothing to change. ${summary}`, Limits.question) }
-    : ending;
+export function unchangedResult(
+  summary: string | null,
+  costUsd: number | null,
+  shouldAskUser: boolean,
+): AttemptFailure {
+  if (summary === null) return failedResult('the agent changed nothing; it said nothing', costUsd);
+  const result = failedResult(`the agent changed nothing; it said: ${summary}`, costUsd, true);
+  return shouldAskUser
+    ? { ...result, question: oneLine(`I found nothing to change. ${summary}`, Limits.question) }
+    : result;
 }
 
-/** The task is not at fault. Another PC may take it, or this one may later. */
-export const refused = (why: Cause): Ending => ({ type: 'refused', why });
+/** The result for a problem that is not the task's fault. Another PC may take the task, or this PC may later. */
+export const refusedResult = (cause: Cause): AttemptResult => ({ type: 'refused', why: cause });
 
-export const stopped = (costUsd: number | null): Ending =>
+export const stoppedResult = (costUsd: number | null): AttemptResult =>
   costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };
 
-/** This PC cannot run the test command. */
-export const cannotTest = (command: string): Cause => ({
+/** The refusal cause for a PC that cannot run the test command. */
+export const cannotTestCause = (command: string): Cause => ({
   code: 'cannot-test',
   command: oneLine(command, Limits.line - 1),
 });
 
-export const bounded = (reason: string): string => oneLine(reason, Limits.reason);
+export const truncateReason = (reason: string): string => oneLine(reason, Limits.reason);
 
-export function describeEnding(ending: Ending): string {
-  switch (ending.type) {
+export function describeAttemptResult(result: AttemptResult): string {
+  switch (result.type) {
     case 'done':
-      return `published as ${ending.result.pullRequest?.url ?? ending.result.branch}`;
+      return `published as ${result.result.pullRequest?.url ?? result.result.branch}`;
     case 'stopped':
       return 'stopped';
     case 'quota':
     case 'refused': {
-      const { type, why } = ending;
+      const { type, why } = result;
       return `${type}: ${why.code}${'said' in why ? `, ${why.said}` : ''}`;
     }
     case 'failed':
-      return ending.question === undefined ? `failed: ${ending.reason}` : ending.reason;
+      return result.question === undefined ? `failed: ${result.reason}` : result.reason;
   }
 }
 
 /**
- * The ending of a job that failed with an error. A `PcTrouble` is never a failure of the attempt. `mayRepeat` is true
- * while a repeat would run no agent again: none has started yet, or its finished work is saved. If it is false, every
- * other error is a failure. The agent may have caused the error, for example by filling the disk, and would otherwise be
- * run and paid for on one peer after another.
+ * Converts an error into the attempt's result. A fault of this PC (`PcTrouble`) is a refusal, never a failure.
+ *
+ * `canRetry` is true if a retry would not rerun an agent: none has started yet, or its finished work is saved.
+ * Otherwise every other error counts as a failure. The agent may have caused the error, for example by filling the
+ * disk, and would be run and paid for on one peer after another.
  */
-export function endingOf(error: unknown, costUsd: number | null, mayRepeat = true): Ending {
+export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetry = true): AttemptResult {
   const remedy = remedyFor(error);
   if (remedy !== null && remedy.by !== 'time')
-    return failed(refusalText(error, remedy), costUsd, remedy.by !== 'agent');
-  const why = error instanceof PcTrouble ? error.why : mayRepeat ? causeOf(error) : null;
-  if (why !== null) return refused(why);
+    return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
+  const cause = error instanceof HostFaultError ? error.why : canRetry ? refusalCauseOf(error) : null;
+  if (cause !== null) return refusedResult(cause);
   const message = messageOf(error);
-  return failed(message, costUsd, isFinal(error));
+  return failedResult(message, costUsd, isPermanentError(error));
 }
 
 const gitHubCauses: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
@@ -99,41 +104,43 @@ const gitCauses: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
   'no-ssh': { code: 'no-ssh' },
 };
 
-/** On GitHub, git logs in with the token, so a rejected git login is a problem with the token. */
-export function causeOnGitHub(why: Cause): Cause {
-  switch (why.code) {
+/** Maps git login causes to token causes, because git authenticates to GitHub with the token. */
+export function toGitHubCause(cause: Cause): Cause {
+  switch (cause.code) {
     case 'git-login-rejected':
       return { code: 'token-rejected' };
     case 'git-read-only':
       return { code: 'token-rights' };
     default:
-      return why;
+      return cause;
   }
 }
 
 /** System errors that are a problem of this PC, not of the task. */
 const systemErrors = new Set(['EROFS', 'EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'EIO']);
 
-/** Why this PC cannot do the task now, though another PC could, or this one later. Null if the task is at fault. */
-export function causeOf(error: unknown): Cause | null {
+/** Returns the cause if the error is specific to this PC or temporary. Returns null if the task is at fault. */
+export function refusalCauseOf(error: unknown): Cause | null {
   if (error instanceof ForgeError) return gitHubCauses[error.code] ?? null;
   if (error instanceof GitError) return gitCauses[error.code] ?? null;
   const code = codeOf(error) ?? '';
-  const said = oneLine(messageOf(error), Limits.line - 1);
+  const message = oneLine(messageOf(error), Limits.line - 1);
   switch (code) {
     case 'no-sandbox':
-      return { code, said };
+      return { code, said: message };
     case 'mirror-in-use':
       return { code };
     case 'no-space':
     case 'ENOSPC':
     case 'EDQUOT':
-      return { code: 'disk-full', said };
+      return { code: 'disk-full', said: message };
     default:
-      return systemErrors.has(code) ? { code: 'system-error', said } : null;
+      return systemErrors.has(code) ? { code: 'system-error', said: message } : null;
   }
 }
 
 /** Whether every further attempt would fail too. */
-const isFinal = (error: unknown): boolean =>
-  error instanceof WorkspaceError && !['bad-result', 'base-rewritten'].includes(error.code) && causeOf(error) === null;
+const isPermanentError = (error: unknown): boolean =>
+  error instanceof WorkspaceError &&
+  !['bad-result', 'base-rewritten'].includes(error.code) &&
+  refusalCauseOf(error) === null;

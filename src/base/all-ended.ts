@@ -1,8 +1,8 @@
 /**
- * Like `Promise.all`, but an error is reported only once all have ended. The caller may then remove the files that they
- * work with.
+ * Like `Promise.all`, but rejects only after every promise has settled. The caller can then safely delete files that
+ * the operations use.
  */
-export async function allEnded<Values extends readonly unknown[] | []>(
+export async function awaitAll<Values extends readonly unknown[] | []>(
   values: Values,
 ): Promise<{ -readonly [Key in keyof Values]: Awaited<Values[Key]> }> {
   await Promise.allSettled(values);

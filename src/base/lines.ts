@@ -1,41 +1,42 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 
-/** Longer lines are passed on in pieces, so that output without line ends cannot fill the memory. */
-export const MaxLine = 64 * 1024;
+/** Longer lines are emitted in pieces, so that output without newlines cannot exhaust memory. */
+export const maxLineLength = 64 * 1024;
 
-/** Splits a stream of bytes into lines. They end with `\n`, `\r\n`, or the `\r` of progress bars. */
+/** Splits a byte stream into lines. A line ends with LF, CRLF, or the bare CR that progress bars use. */
 export class LineSplitter {
   readonly #onLine: (line: string) => void;
   readonly #decoder = new StringDecoder('utf8');
-  #rest = '';
+  #partialLine = '';
 
   constructor(onLine: (line: string) => void) {
     this.#onLine = onLine;
   }
 
   write(chunk: Buffer): void {
-    const lines = (this.#rest + this.#decoder.write(chunk)).split(/\r?\n|\r(?!$)/);
-    this.#rest = lines.pop() ?? '';
+    const lines = (this.#partialLine + this.#decoder.write(chunk)).split(/\r?\n|\r(?!$)/);
+    this.#partialLine = lines.pop() ?? '';
     for (const line of lines) this.#onLine(line);
-    if (this.#rest.length > MaxLine) this.#flush();
+    if (this.#partialLine.length > maxLineLength) this.#flush();
   }
 
   end(): void {
-    this.#rest += this.#decoder.end();
-    if (this.#rest !== '') this.#flush();
+    this.#partialLine += this.#decoder.end();
+    if (this.#partialLine !== '') this.#flush();
   }
 
   #flush(): void {
-    this.#onLine(this.#rest);
-    this.#rest = '';
+    this.#onLine(this.#partialLine);
+    this.#partialLine = '';
   }
 }
 
 /** Removes control characters and terminal escape sequences. */
-export const printable = (line: string): string => stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '');
+export const stripControlCharacters = (line: string): string =>
+  stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '');
 
-/** Makes text fit for a report: one line, no control characters, limited length. */
+/** Collapses text into one line without control characters, truncated to `maxLength`. */
 export const oneLine = (text: string, maxLength: number): string =>
   clip(
     stripVTControlCharacters(text)
@@ -44,7 +45,7 @@ export const oneLine = (text: string, maxLength: number): string =>
     maxLength,
   );
 
-/** The first line of a text that is not empty. */
+/** Returns the first non-empty line, cleaned and truncated like `oneLine`. */
 export const firstLine = (text: string, maxLength: number): string => {
   const [line = ''] = text.trimStart().split('\n', 1);
   return oneLine(line, maxLength);
@@ -52,42 +53,42 @@ export const firstLine = (text: string, maxLength: number): string => {
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** The visible characters of a text. The segmenter takes 10 ms to make, and most commands need none. */
-export function charactersOf(text: string): Intl.Segments {
+/** Splits text into graphemes. The segmenter is created lazily: that takes 10 ms, and most commands never need it. */
+export function graphemesOf(text: string): Intl.Segments {
   segmenter ??= new Intl.Segmenter(undefined, { granularity: 'grapheme' });
   return segmenter.segment(text);
 }
 
-/** Cuts text to at most `maxLength` UTF-16 units, never inside a visible character such as an emoji. */
+/** Truncates text to at most `maxLength` UTF-16 units. Never cuts inside a grapheme, such as an emoji. */
 export function clip(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text;
-  const end = charactersOf(text.slice(0, maxLength)).containing(maxLength - 1)?.index;
+  const end = graphemesOf(text.slice(0, maxLength)).containing(maxLength - 1)?.index;
   return `${text.slice(0, end)}…`;
 }
 
-/** The last few non-empty lines, for a report. Each has a limited length. */
-export class LastLines {
+/** Keeps the last few non-empty lines of some output, each truncated to `maxLength`. */
+export class TailBuffer {
   readonly #lines: string[] = [];
-  readonly #most: number;
+  readonly #maxLines: number;
   readonly #maxLength: number;
 
-  constructor(most: number, maxLength: number) {
-    this.#most = most;
+  constructor(maxLines: number, maxLength: number) {
+    this.#maxLines = maxLines;
     this.#maxLength = maxLength;
   }
 
-  /** Returns the cleaned line, or an empty string if nothing is left of it. */
+  /** Adds a line and returns its cleaned text. A line that is empty after cleaning is not stored. */
   push(line: string): string {
     const text = oneLine(line, this.#maxLength);
     if (text !== '') this.#lines.push(text);
-    if (this.#lines.length > this.#most) this.#lines.shift();
+    if (this.#lines.length > this.#maxLines) this.#lines.shift();
     return text;
   }
 
-  get all(): readonly string[] {
+  get lines(): readonly string[] {
     return this.#lines;
   }
 }
 
-/** What remains of a text whose end was cut off, without the bracket that was left open. */
-export const withoutOpenBracket = (text: string): string => text.replace(/ \([^()]*$/, '');
+/** Removes a trailing unclosed parenthesis, and its content, from truncated text. */
+export const dropUnclosedParenthesis = (text: string): string => text.replace(/ \([^()]*$/, '');

@@ -2,17 +2,18 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
 
 /**
- * The Node that runs this process. A peer runs for months, and an update may remove its Node in the meantime, as
- * Homebrew does: then this is the one on the PATH. If there is none either, nothing is at the returned path.
+ * Returns the path of the Node executable that runs this process. A peer runs for months, and an upgrade (by Homebrew,
+ * for example) may remove that file. The fallback is `node` on the PATH. If that is missing too, the returned path does
+ * not exist.
  */
-export function nodeProgram(): string {
+export function findNodeExecutable(): string {
   const folders = (process.env.PATH ?? '').split(delimiter).filter(isAbsolute);
-  return [process.execPath, ...folders.map((folder) => join(folder, 'node'))].find(isProgram) ?? process.execPath;
+  return [process.execPath, ...folders.map((folder) => join(folder, 'node'))].find(isExecutable) ?? process.execPath;
 }
 
-function isProgram(file: string): boolean {
+function isExecutable(path: string): boolean {
   try {
-    accessSync(file, constants.X_OK);
+    accessSync(path, constants.X_OK);
     return true;
   } catch {
     return false;

@@ -1,9 +1,9 @@
-/** Names an option for the reader: `--all-comments` in a terminal, `"allComments"` for a program that uses the API. */
-export type NameOption = (option: string) => string;
+/** Formats an option's name for its audience: `--all-comments` in a terminal, `"allComments"` for an API client. */
+export type OptionNameFormatter = (option: string) => string;
 
-export const asFlag: NameOption = (option) =>
+export const asFlag: OptionNameFormatter = (option) =>
   `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-export const asField: NameOption = (option) => `"${option}"`;
+export const asField: OptionNameFormatter = (option) => `"${option}"`;
 
-/** A text for people that names options. */
-export type OptionText = (nameOf: NameOption) => string;
+/** A user-facing message that mentions options, rendered with the given formatter. */
+export type OptionText = (formatOption: OptionNameFormatter) => string;

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 
-/** The value that a JSON text stands for; undefined if it is not JSON. */
+/** Parses JSON. Returns undefined if the text is invalid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -9,6 +9,6 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** The value that a JSON text stands for; null if it is not JSON, or not what the schema describes. */
-export const parseAs = <T>(schema: z.ZodType<T>, text: string): T | null =>
+/** Parses JSON and validates it. Returns null if the text is invalid or does not match the schema. */
+export const parseJsonAs = <T>(schema: z.ZodType<T>, text: string): T | null =>
   schema.safeParse(parseJson(text)).data ?? null;

@@ -1,23 +1,24 @@
-/** What the program uses of the process it runs in. */
+/** The process environment and output streams that commands use. */
 export interface ProcessContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
   readonly version: string;
-  /** Both stdout and stderr are terminals. */
+  /** Whether both stdout and stderr are terminals. */
   readonly isTerminal: boolean;
   /** The width of the terminal; null if stdout is not a terminal. */
   readonly columns: number | null;
-  /** The width of the person's terminal, also if stdout is a pipe to `cat` or `less`. */
+  /** The width of the user's terminal, even if stdout is piped to `cat` or `less`. */
   readonly screenColumns: number | null;
-  /** Prints one or more lines on stdout, without secrets. */
+  /** Prints one or more lines to stdout, with secrets redacted. */
   readonly out: (text: string) => void;
-  /** The same on stderr. */
+  /** Like `out`, but prints to stderr. */
   readonly err: (text: string) => void;
 }
 
 /**
- * The watchdog that runs this process as its child, and the program that it wants to run (null: the installed one).
- * Null if there is no watchdog. Other values of the variable ask for one: `background` and `crashed`.
+ * Parses `PEER_WATCHDOG`. Returns the pid of the parent watchdog and the build that it wants to run (`program`, null
+ * for the installed build). Returns null if there is no watchdog. The variable's other values, `background` and
+ * `crashed`, request a watchdog.
  */
 export function watchdogOf(
   env: ProcessContext['env'],
@@ -26,5 +27,8 @@ export function watchdogOf(
   return pid === undefined ? null : { pid: Number(pid), program: program || null };
 }
 
-/** The process that a person or a service manager has started. It stays while the peer starts again. */
+/**
+ * Returns the pid of the process that the user or service manager started. This pid stays the same when the peer
+ * restarts.
+ */
 export const peerPid = (): number => watchdogOf(process.env)?.pid ?? process.pid;

@@ -4,116 +4,116 @@ import type { Readable } from 'node:stream';
 
 export interface RunOptions {
   readonly cwd?: string | undefined;
-  /** The whole environment. By default, the peer's own. */
+  /** The complete environment. Defaults to the peer's own. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly input?: string | undefined;
-  /** A file that becomes standard input. */
+  /** A file to use as stdin. */
   readonly inputFile?: string | undefined;
-  /** Gets standard output as it arrives. `Ran.stdout` is then empty. */
+  /** Receives stdout as it arrives. `RunResult.stdout` is then empty. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** For a program that works for a while. The default only ends a program that hangs. */
+  /** Set this for a long-running command. The default only catches hangs. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** How a program ended. */
-export interface Ran {
-  /** Anything but exit code 0. */
+/** The exit status and output of a child process. */
+export interface RunResult {
+  /** True unless the process exited with code 0 and its output fit the size limit. */
   readonly failed: boolean;
-  /** Null if the program was killed or did not start. */
+  /** Null if the process was killed or did not start. */
   readonly exitCode: number | null;
-  /** Whether the program was stopped because it ran longer than `timeoutMs`. */
-  readonly isLate: boolean;
-  /** Why the program did not start, such as `ENOENT` if it does not exist; null if it started. */
+  /** Whether the process was killed for exceeding `timeoutMs`. */
+  readonly timedOut: boolean;
+  /** The spawn error code, such as `ENOENT` for a missing executable. Null if the process started. */
   readonly errno: string | null;
-  /** Such as `exit code 1`, or why the program did not start. */
+  /** A short description, such as `exit code 1` or the spawn error's message. */
   readonly reason: string;
-  /** Without the last line end. */
+  /** Without the trailing newline. */
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Larger than any output that we read. A string can hold about five times as much. */
+/** Larger than any output that we expect, and about a fifth of the maximum string size. */
 const maxOutputBytes = 100 * 1024 ** 2;
-const killAfterMs = 2_000;
+const killGraceMs = 2_000;
 
 /**
- * After this time, a program that usually answers at once hangs. On a busy PC it may take a hundred times as long as
- * usual, and an answer that is given up is often taken for a no.
+ * The time after which a normally instant command is considered hung. It is generous because a busy PC can be a hundred
+ * times slower, and callers often treat a timeout as a negative answer.
  */
-export const hangsAfterMs = 120_000;
+export const defaultCommandTimeoutMs = 120_000;
 
-/** Runs a program that ends by itself, and returns what it printed. Never throws. */
-export async function run(file: string, args: readonly string[], options: RunOptions = {}): Promise<Ran> {
+/** Runs a command to completion and returns its exit status and output. Never throws. */
+export async function run(file: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const { cwd, env = process.env, input, inputFile } = options;
   let stdin: number | null = null;
   try {
     if (inputFile !== undefined) stdin = openSync(inputFile, 'r');
     const stdio = [stdin ?? (input === undefined ? 'ignore' : 'pipe'), 'pipe', 'pipe'] as const;
-    // Its own process group, so that its helpers (ssh, git-remote-https) are killed with it.
+    // Use a new process group, so that subprocesses (ssh, git-remote-https) are killed with the command.
     const child = spawn(file, args, { cwd, env, detached: true, stdio: [...stdio] });
-    // The program may end before it has read everything.
+    // Ignore write errors: the process may exit before it has read all input.
     child.stdin?.on('error', () => {}).end(input);
-    return await outcomeOf(child, options);
+    return await waitForExit(child, options);
   } catch (error) {
-    // The arguments may be too long for the system.
-    return notStarted(error as NodeJS.ErrnoException);
+    // `spawn` can throw synchronously, for example if the arguments are too long.
+    return spawnFailure(error as NodeJS.ErrnoException);
   } finally {
     if (stdin !== null) closeSync(stdin);
   }
 }
 
-async function outcomeOf(
+async function waitForExit(
   child: ChildProcess,
-  { onOutput, signal, timeoutMs = hangsAfterMs }: RunOptions,
-): Promise<Ran> {
-  let force: NodeJS.Timeout | undefined;
-  // SIGTERM comes first, so that git removes its locks.
+  { onOutput, signal, timeoutMs = defaultCommandTimeoutMs }: RunOptions,
+): Promise<RunResult> {
+  let killTimer: NodeJS.Timeout | undefined;
+  // Send SIGTERM first, so that git can remove its lock files.
   const stop = (): void => {
     killGroup(child.pid, 'SIGTERM');
-    force ??= setTimeout(() => killGroup(child.pid, 'SIGKILL'), killAfterMs);
+    killTimer ??= setTimeout(() => killGroup(child.pid, 'SIGKILL'), killGraceMs);
   };
-  let isLate = false;
-  const deadline = setTimeout(() => {
-    isLate = true;
+  let timedOut = false;
+  const timeoutTimer = setTimeout(() => {
+    timedOut = true;
     stop();
   }, timeoutMs);
   signal?.addEventListener('abort', stop, { once: true });
   if (onOutput !== undefined) child.stdout?.on('data', onOutput);
-  const [stdout, stderr] = [collect(onOutput ? null : child.stdout, stop), collect(child.stderr, stop)];
-  const { promise, resolve } = Promise.withResolvers<Ran>();
-  child.once('error', (error) => resolve(notStarted(error)));
+  const [stdout, stderr] = [collectOutput(onOutput ? null : child.stdout, stop), collectOutput(child.stderr, stop)];
+  const { promise, resolve } = Promise.withResolvers<RunResult>();
+  child.once('error', (error) => resolve(spawnFailure(error)));
   child.once('close', (exitCode, killedBy) => {
-    const isWhole = stdout.isWhole() && stderr.isWhole();
-    const end = exitCode === null ? `ended by ${killedBy}` : `exit code ${exitCode}`;
-    const reason = isWhole ? end : 'it printed more than 100 MiB';
-    const texts = { stdout: stdout.text(), stderr: stderr.text() };
-    resolve({ failed: exitCode !== 0 || !isWhole, exitCode, isLate, errno: null, reason, ...texts });
+    const isOutputComplete = stdout.isWhole() && stderr.isWhole();
+    const exitDescription = exitCode === null ? `ended by ${killedBy}` : `exit code ${exitCode}`;
+    const reason = isOutputComplete ? exitDescription : 'it printed more than 100 MiB';
+    const output = { stdout: stdout.text(), stderr: stderr.text() };
+    resolve({ failed: exitCode !== 0 || !isOutputComplete, exitCode, timedOut, errno: null, reason, ...output });
   });
   return promise.finally(() => {
-    clearTimeout(deadline);
-    clearTimeout(force);
+    clearTimeout(timeoutTimer);
+    clearTimeout(killTimer);
     signal?.removeEventListener('abort', stop);
   });
 }
 
-const notStarted = ({ code, message }: NodeJS.ErrnoException): Ran => ({
+const spawnFailure = ({ code, message }: NodeJS.ErrnoException): RunResult => ({
   failed: true,
   exitCode: null,
-  isLate: false,
+  timedOut: false,
   errno: code ?? null,
   reason: message,
   stdout: '',
   stderr: '',
 });
 
-function collect(stream: Readable | null, onTooMuch: () => void) {
+function collectOutput(stream: Readable | null, onOverflow: () => void) {
   const chunks: Buffer[] = [];
   let bytes = 0;
   stream?.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
     if (bytes <= maxOutputBytes) chunks.push(chunk);
-    else onTooMuch();
+    else onOverflow();
   });
   return {
     isWhole: () => bytes <= maxOutputBytes,
@@ -124,12 +124,12 @@ function collect(stream: Readable | null, onTooMuch: () => void) {
   };
 }
 
-/** Does nothing if the process did not start. */
+/** Sends a signal to a process group. Does nothing if the process never started. */
 export function killGroup(pid: number | undefined, signal: 'SIGTERM' | 'SIGKILL'): void {
   if (pid === undefined) return;
   try {
     process.kill(-pid, signal);
   } catch {
-    // The process has already ended.
+    // The process has already exited.
   }
 }

@@ -1,57 +1,60 @@
 import { messageOf } from './exit.ts';
 
-// Background work of a peer: comments, polls, notifications, observers of events. Its failure is reported and never
-// becomes an unhandled rejection, which would end the process. No timer here keeps the process alive.
+// Runs a peer's background work: comments, polls, notifications and event observers. A failure is reported to listeners
+// and never becomes an unhandled rejection, which would end the process. All timers here are unref'd.
 
-/** May be asynchronous. */
+/** A job to run in the background. May return a promise. */
 type Work = () => unknown;
 
 export interface Failure {
-  /** What the work does, as people read it: "saving the costs". */
+  /** A user-facing description of the work, such as "saving the costs". */
   readonly name: string;
   readonly error: unknown;
-  /** Failures of this name since its last success. */
+  /** The number of consecutive failures under this name. */
   readonly count: number;
 }
 
-const firstPauseMs = 1_000;
-/** Work that runs hourly is tried again after this time. */
-const longestFirstPauseMs = 30_000;
-const longestPauseMs = 5 * 60_000;
-/** From this many failures in a row on, a person should know. */
-const persistentCount = 3;
-/** Work that has not run for this long no longer counts as failing. */
-const expiryMs = 2 * longestPauseMs;
+const initialDelayMs = 1_000;
+/** Caps the first retry delay, so that hourly work does not wait an hour to retry. */
+const maxInitialDelayMs = 30_000;
+const maxDelayMs = 5 * 60_000;
+/** The number of consecutive failures at which the user should be informed. */
+const persistentFailureThreshold = 3;
+/** A failure stops being reported if its work has not run for this long. */
+const expiryMs = 2 * maxDelayMs;
 
 const failures = new Map<string, Failure & { readonly atMs: number }>();
 const listeners = new Set<(failure: Failure) => void>();
 
 /**
- * Starts `work` now, and does not wait for it. With `retryUntil`, work that fails runs again after a growing pause,
- * until it succeeds or the signal aborts. Without it, the work runs once: use that if it is not idempotent.
+ * Starts `work` in the background. With `retryUntil`, failed work is retried with exponential backoff until it succeeds
+ * or the signal aborts. Omit `retryUntil` for work that is not idempotent.
  */
 export function spawn(name: string, work: Work, { retryUntil }: { readonly retryUntil?: AbortSignal } = {}): void {
-  const run = (failed: number): void =>
-    attempt(name, work, (isDone) => {
-      if (isDone || retryUntil === undefined) return;
-      after(backoffMs(firstPauseMs, failed), retryUntil, () => run(failed + 1));
+  const run = (failureCount: number): void =>
+    runOnce(name, work, (succeeded) => {
+      if (succeeded || retryUntil === undefined) return;
+      schedule(backoffMs(initialDelayMs, failureCount), retryUntil, () => run(failureCount + 1));
     });
   run(0);
 }
 
 /**
- * Runs `work` after each pause of `ms`, so two runs never overlap. After a failure, the pause starts at `ms` or 30 s,
- * whichever is less, and doubles up to 5 minutes. Returns a function that stops it.
+ * Runs `work` repeatedly, waiting `intervalMs` between runs, so that runs never overlap. After a failure, the delay
+ * starts at `intervalMs` or 30 s, whichever is less, and doubles up to 5 minutes. Returns a function that stops the
+ * loop.
  */
-export function every(name: string, ms: number, work: Work): () => void {
-  const stopped = new AbortController();
-  const plan = (failed: number): void =>
-    after(failed === 0 ? ms : backoffMs(Math.min(ms, longestFirstPauseMs), failed - 1), stopped.signal, () =>
-      attempt(name, work, (isDone) => plan(isDone ? 0 : failed + 1)),
+export function every(name: string, intervalMs: number, work: Work): () => void {
+  const abortController = new AbortController();
+  const scheduleNext = (failureCount: number): void =>
+    schedule(
+      failureCount === 0 ? intervalMs : backoffMs(Math.min(intervalMs, maxInitialDelayMs), failureCount - 1),
+      abortController.signal,
+      () => runOnce(name, work, (succeeded) => scheduleNext(succeeded ? 0 : failureCount + 1)),
     );
-  plan(0);
+  scheduleNext(0);
   return () => {
-    stopped.abort();
+    abortController.abort();
     failures.delete(name);
   };
 }
@@ -62,36 +65,36 @@ export function onFailure(listener: (failure: Failure) => void): () => void {
   return () => listeners.delete(listener);
 }
 
-/** The work that keeps failing. */
+/** Returns the background work that keeps failing. */
 export function persistentFailures(): readonly { readonly name: string; readonly reason: string }[] {
   return [...failures.values()]
-    .filter(({ count, atMs }) => count >= persistentCount && performance.now() - atMs < expiryMs)
+    .filter(({ count, atMs }) => count >= persistentFailureThreshold && performance.now() - atMs < expiryMs)
     .map(({ name, error }) => ({ name, reason: messageOf(error) }));
 }
 
-const backoffMs = (firstMs: number, failed: number): number => Math.min(firstMs * 2 ** failed, longestPauseMs);
+const backoffMs = (firstMs: number, failureCount: number): number => Math.min(firstMs * 2 ** failureCount, maxDelayMs);
 
-function attempt(name: string, work: Work, then: (isDone: boolean) => void): void {
+function runOnce(name: string, work: Work, onSettled: (succeeded: boolean) => void): void {
   new Promise((resolve) => resolve(work())).then(
     () => {
       failures.delete(name);
-      then(true);
+      onSettled(true);
     },
     (error: unknown) => {
       const failure = { name, error, count: (failures.get(name)?.count ?? 0) + 1, atMs: performance.now() };
       failures.set(name, failure);
       for (const listener of listeners) listener(failure);
-      then(false);
+      onSettled(false);
     },
   );
 }
 
-function after(ms: number, signal: AbortSignal, run: () => void): void {
+function schedule(delayMs: number, signal: AbortSignal, run: () => void): void {
   if (signal.aborted) return;
   const cancel = (): void => clearTimeout(timer);
   const timer = setTimeout(() => {
     signal.removeEventListener('abort', cancel);
     run();
-  }, ms).unref();
+  }, delayMs).unref();
   signal.addEventListener('abort', cancel, { once: true });
 }

@@ -4,17 +4,17 @@ import { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { socketPath } from '../peer/home/socket.ts';
 
-/** Everything a command uses of the process it runs in. */
+/** The environment and I/O that a command runs with. */
 export interface Context extends ProcessContext {
   /** Standard input. */
   readonly input: () => AsyncIterable<Uint8Array>;
-  /** Prints a secret that the person has asked for, on stdout. `out` and `err` hide all secrets. */
+  /** Prints to stdout without redaction, for a secret that the user asked for. `out` and `err` always redact. */
   readonly show: (text: string) => void;
-  /** Asks a question; null if stdin is not a terminal. */
+  /** Prompts the user. Null if stdin is not a terminal. */
   readonly ask: ((question: string) => Promise<string>) | null;
-  /** Sets the exit code; the command continues. */
+  /** Sets the exit code without stopping the command. */
   readonly exit: (code: ExitCode) => void;
 }
 
-/** A client of the peer that uses this state folder. */
+/** Creates a client for the local peer's control socket. */
 export const clientOf = (context: Context): ControlClient => new ControlClient(socketPath(locateHome(context.env)));

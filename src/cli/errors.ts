@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
 import type { RepositoryError } from '../agents/intake/errors.ts';
 import { CliError, type ExitCode, ExitCodes, messageOf } from '../base/exit.ts';
-import { firstError } from '../base/files/opened.ts';
+import { unwrapSuppressedError } from '../base/files/opened.ts';
 import { TextError } from '../base/typed/text-file.ts';
 import type { GitError } from '../git/git.ts';
 import { ForgeError } from '../github/api/errors.ts';
@@ -9,9 +9,9 @@ import { ControlError, type ControlErrorCode } from '../peer/control/errors.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { NetworkError } from '../peer/network/errors.ts';
 import { StoreError } from '../peer/store/store.ts';
-import { usageLine } from './usage-line.ts';
+import { formatUsageError } from './usage-line.ts';
 
-export interface Exit {
+export interface ExitReport {
   readonly exitCode: ExitCode;
   /** One line for stderr, or null if the message has been printed already. */
   readonly message: string | null;
@@ -20,27 +20,28 @@ export interface Exit {
 /** Errors in the setup or the command line. Each message is one line that names the fix. */
 const setupErrors = [HomeError, StoreError, NetworkError, ForgeError, TextError] as const;
 
-/** Turns any error into a message and an exit code. `command` is the one that failed. */
-export function exitOf(thrown: unknown, command: string): Exit {
-  const error = firstError(thrown);
-  if (error instanceof CommanderError) return commanderEnding(error, command);
+/** Maps any error to a message and an exit code. `command` is the name of the failed command. */
+export function toExitReport(thrown: unknown, command: string): ExitReport {
+  const error = unwrapSuppressedError(thrown);
+  if (error instanceof CommanderError) return commanderExitReport(error, command);
   if (error instanceof CliError) return { exitCode: error.exitCode, message: oneLine(error.message) };
-  if (error instanceof ControlError) return { exitCode: controlExit[error.code], message: oneLine(error.message) };
-  if (setupErrors.some((type) => error instanceof type) || isNamed(error, 'RepositoryError')) {
+  if (error instanceof ControlError)
+    return { exitCode: controlErrorExitCodes[error.code], message: oneLine(error.message) };
+  if (setupErrors.some((type) => error instanceof type) || hasErrorName(error, 'RepositoryError')) {
     return { exitCode: ExitCodes.usage, message: oneLine(messageOf(error)) };
   }
-  if (isNamed(error, 'GitError')) return { exitCode: ExitCodes.failed, message: oneLine(messageOf(error)) };
+  if (hasErrorName(error, 'GitError')) return { exitCode: ExitCodes.failed, message: oneLine(messageOf(error)) };
   return {
     exitCode: ExitCodes.failed,
     message: `unexpected: ${oneLine(messageOf(error))}; run it again with LOG_LEVEL=debug for details`,
   };
 }
 
-/** Compares names, not classes: importing the classes would load the code for git with every command. */
-const isNamed = (error: unknown, name: GitError['name'] | RepositoryError['name']): boolean =>
+/** Matches by name instead of `instanceof`: importing the classes would load the git code for every command. */
+const hasErrorName = (error: unknown, name: GitError['name'] | RepositoryError['name']): boolean =>
   error instanceof Error && error.name === name;
 
-const controlExit: Readonly<Record<ControlErrorCode, ExitCode>> = {
+const controlErrorExitCodes: Readonly<Record<ControlErrorCode, ExitCode>> = {
   'no-peer': ExitCodes.noPeer,
   broken: ExitCodes.noPeer,
   stopping: ExitCodes.noPeer,
@@ -58,12 +59,12 @@ const controlExit: Readonly<Record<ControlErrorCode, ExitCode>> = {
   internal: ExitCodes.failed,
 };
 
-/** Commander reports `--help` and `--version` as errors with exit code 0; they have printed their output. */
-function commanderEnding(error: CommanderError, command: string): Exit {
+/** Commander reports `--help` and `--version` as errors with exit code 0, after printing their output. */
+function commanderExitReport(error: CommanderError, command: string): ExitReport {
   if (error.exitCode === 0) return { exitCode: ExitCodes.done, message: null };
-  // `peer service` without a subcommand has printed its help.
+  // `peer service` without a subcommand has already printed its help.
   if (error.code === 'commander.help') return { exitCode: ExitCodes.usage, message: null };
-  return { exitCode: ExitCodes.usage, message: oneLine(usageLine(error, command)) };
+  return { exitCode: ExitCodes.usage, message: oneLine(formatUsageError(error, command)) };
 }
 
 const oneLine = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, ' ');

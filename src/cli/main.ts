@@ -1,50 +1,51 @@
 import { readFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import { Command } from 'commander';
-import { clipped, printable } from '../base/console-text.ts';
+import { clipText, sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
 import { secrets } from '../base/secrets/secrets.ts';
-import { meantVariables } from '../base/typed/variables.ts';
-import { outlet } from '../daemon/log/outlet.ts';
-import { startsPeer } from '../daemon/program/launch.ts';
-import { settlePersonHome } from '../peer/home/home.ts';
-import { nearest } from '../peer/home/nearest.ts';
+import { normalizeEnv } from '../base/typed/variables.ts';
+import { stderrWriter } from '../daemon/log/outlet.ts';
+import { isPeerStartCommand } from '../daemon/program/launch.ts';
+import { normalizeHomeEnv } from '../peer/home/home.ts';
+import { findClosestWord } from '../peer/home/nearest.ts';
 import type { Context } from './context.ts';
-import { exitOf } from './errors.ts';
+import { toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
 
-type World = Omit<Context, 'exit' | 'version' | 'show'>;
+type ProcessIo = Omit<Context, 'exit' | 'version' | 'show'>;
 
-/** Runs the command line of this process. Nothing else calls `process.exit`. */
+/** The CLI's entry point. No other module calls `process.exit`. */
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', (error) => onBrokenOutput(error));
   // A closed stderr must not stop the command.
   process.stderr.on('error', () => {});
   const cwd = currentFolder();
-  settlePersonHome(process.env);
-  // The current folder may be removed while the peer runs, and then no program could be started in it.
-  if (startsPeer(args)) process.chdir('/');
-  // zod compiles each schema when it is first used, which pays only for a process that uses it often. This is
-  // `z.config` without loading zod, which some commands do not need.
+  normalizeHomeEnv(process.env);
+  // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
+  if (isPeerStartCommand(args)) process.chdir('/');
+  // Disable zod's JIT compilation of schemas, which only pays off in a long-running process. This is equivalent to
+  // `z.config`, but avoids loading zod, which some commands do not need.
   else Object.assign(globalThis, { __zod_globalConfig: { jitless: true } });
   // A peer must keep running when its terminal is stopped or closed.
-  const write = args[0] === 'start' ? outlet().line : (text: string) => void process.stderr.write(`${text}\n`);
+  const write =
+    args[0] === 'start' ? stderrWriter().writeLine : (text: string) => void process.stderr.write(`${text}\n`);
   const code = await run(args, {
     env: process.env,
     cwd,
     isTerminal: process.stdout.isTTY === true && process.stderr.isTTY === true,
-    columns: widthOf(process.stdout),
-    screenColumns: widthOf(process.stdout) ?? widthOf(process.stderr),
+    columns: terminalWidth(process.stdout),
+    screenColumns: terminalWidth(process.stdout) ?? terminalWidth(process.stderr),
     input: readInput,
     out: (text) => void process.stdout.write(`${text}\n`),
-    err: (text) => write(wrapLines(text, widthOf(process.stderr))),
+    err: (text) => write(wrapLines(text, terminalWidth(process.stderr))),
     ask: process.stdin.isTTY === true ? ask : null,
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
   process.stdout.write('', (error) => (error == null ? process.exit(code) : onBrokenOutput(error, code)));
 }
 
-/** Somebody may have removed the folder of this terminal. Without one, no program can be started. */
+/** Returns the working directory. If it was deleted, changes to `/`, because no process can be spawned without one. */
 function currentFolder(): string {
   try {
     return process.cwd();
@@ -54,13 +55,14 @@ function currentFolder(): string {
   }
 }
 
-const widthOf = ({ isTTY, columns }: NodeJS.WriteStream): number | null => (isTTY === true ? columns || null : null);
+const terminalWidth = ({ isTTY, columns }: NodeJS.WriteStream): number | null =>
+  isTTY === true ? columns || null : null;
 
-const diskFull: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
+const diskFullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
 /** A closed pipe (`peer tasks | head`) or terminal is not an error; a full disk is. */
 function onBrokenOutput(error: Error, code: ExitCode = ExitCodes.done): void {
-  if (!('code' in error && diskFull.includes(error.code))) process.exit(code);
+  if (!('code' in error && diskFullCodes.includes(error.code))) process.exit(code);
   process.stderr.write(`peer: cannot write the output (${error.message}): free some space or redirect the output\n`);
   process.exit(ExitCodes.failed);
 }
@@ -70,43 +72,43 @@ function readInput(): AsyncIterable<Uint8Array> {
   return process.stdin;
 }
 
-/** Asks on stderr, to keep stdout clean. Returns an empty answer if the input ends. */
+/** Prompts on stderr, to keep stdout clean. Returns an empty string at the end of input. */
 async function ask(question: string): Promise<string> {
   const { createInterface } = await import('node:readline/promises');
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const { promise: ended, resolve } = Promise.withResolvers<string>();
+  const { promise: closed, resolve } = Promise.withResolvers<string>();
   terminal.once('close', () => resolve(''));
-  const answer = await Promise.race([terminal.question(question), ended]);
+  const answer = await Promise.race([terminal.question(question), closed]);
   terminal.close();
   return answer;
 }
 
 /** Parses the arguments, runs one command and returns its exit code. */
-export async function run(given: readonly string[], world: World): Promise<ExitCode> {
+export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<ExitCode> {
   let code: ExitCode = ExitCodes.done;
-  const env = meantVariables(world.env);
-  secrets.learnVariables(env);
+  const env = normalizeEnv(io.env);
+  secrets.registerVariables(env);
   const context: Context = {
-    ...world,
+    ...io,
     env,
-    out: (text) => world.out(secrets.hide(text)),
-    err: (text) => world.err(secrets.hide(text)),
-    show: world.out,
-    version: ownVersion(),
-    exit: (given) => {
-      code = given;
+    out: (text) => io.out(secrets.redact(text)),
+    err: (text) => io.err(secrets.redact(text)),
+    show: io.out,
+    version: readPackageVersion(),
+    exit: (exitCode) => {
+      code = exitCode;
     },
   };
-  const args = withoutAliases(given);
-  const [first = ''] = args;
+  const args = resolveAliases(rawArgs);
+  const [firstArg = ''] = args;
   try {
-    if (first === '__complete') {
+    if (firstArg === '__complete') {
       await complete(args.slice(1), context);
       return code;
     }
-    const unknown = unknownIn(args);
-    if (unknown !== null) throw noSuchCommand(unknown);
-    const program = await programFor(first, context);
+    const unknownCommand = findUnknownCommand(args);
+    if (unknownCommand !== null) throw unknownCommandError(unknownCommand);
+    const program = await createProgram(firstArg, context);
     if (args.length === 0) {
       context.err(program.helpInformation().trimEnd());
       return ExitCodes.usage;
@@ -114,15 +116,15 @@ export async function run(given: readonly string[], world: World): Promise<ExitC
     await program.parseAsync(args, { from: 'user' });
     return code;
   } catch (error) {
-    const ending = exitOf(error, isCommand(first) ? first : '');
-    if (ending.message !== null) context.err(`peer: ${ending.message}`);
-    const isDebug = ending.message !== null && context.env.LOG_LEVEL === 'debug';
+    const exitReport = toExitReport(error, isCommand(firstArg) ? firstArg : '');
+    if (exitReport.message !== null) context.err(`peer: ${exitReport.message}`);
+    const isDebug = exitReport.message !== null && context.env.LOG_LEVEL === 'debug';
     if (isDebug && error instanceof Error) context.err(error.stack ?? error.message);
-    return ending.exitCode;
+    return exitReport.exitCode;
   }
 }
 
-/** Command names of other tools that have only one possible meaning here. */
+/** Aliases for command names from other tools that are unambiguous here. */
 export const aliases: Readonly<Record<string, string>> = {
   ls: 'tasks',
   list: 'tasks',
@@ -135,7 +137,7 @@ export const aliases: Readonly<Record<string, string>> = {
 };
 
 /** Command names of other tools, and the command to suggest for each. */
-const meanings: Readonly<Record<string, string>> = {
+const suggestedCommands: Readonly<Record<string, string>> = {
   add: 'submit',
   create: 'submit',
   new: 'submit',
@@ -167,33 +169,37 @@ const meanings: Readonly<Record<string, string>> = {
   upgrade: 'update',
 };
 
-function withoutAliases([first, ...rest]: readonly string[]): readonly string[] {
-  if (first === undefined) return [];
-  const named = (word: string): string => (Object.hasOwn(aliases, word) ? (aliases[word] ?? word) : word);
-  return first === 'help' ? [first, ...rest.map(named)] : [named(first), ...rest];
+function resolveAliases([firstArg, ...rest]: readonly string[]): readonly string[] {
+  if (firstArg === undefined) return [];
+  const resolveAlias = (word: string): string => (Object.hasOwn(aliases, word) ? (aliases[word] ?? word) : word);
+  return firstArg === 'help' ? [firstArg, ...rest.map(resolveAlias)] : [resolveAlias(firstArg), ...rest];
 }
 
-/** The unknown command, if there is one. Commander would answer `peer nonsense --help` with the general help. */
-function unknownIn([first, second]: readonly string[]): string | null {
-  const name = first === 'help' ? second : first;
+/**
+ * Returns the command name if it is unknown, otherwise null. Without this check, Commander would answer `peer nonsense
+ * --help` with the general help.
+ */
+function findUnknownCommand([firstArg, secondArg]: readonly string[]): string | null {
+  const name = firstArg === 'help' ? secondArg : firstArg;
   if (name === undefined || name.startsWith('-') || name === 'help') return null;
   return isCommand(name) ? null : name;
 }
 
-function noSuchCommand(name: string): CliError {
-  const meant = (Object.hasOwn(meanings, name) && meanings[name]) || nearest(name, Object.keys(commands));
-  const suggestion = meant === null ? '' : ` (Did you mean ${meant}?)`;
-  return usageError(`unknown command '${clipped(printable(name), 60)}'${suggestion}: see \`peer --help\``);
+function unknownCommandError(name: string): CliError {
+  const closestCommand =
+    (Object.hasOwn(suggestedCommands, name) && suggestedCommands[name]) || findClosestWord(name, Object.keys(commands));
+  const suggestion = closestCommand === null ? '' : ` (Did you mean ${closestCommand}?)`;
+  return usageError(`unknown command '${clipText(sanitizeLine(name), 60)}'${suggestion}: see \`peer --help\``);
 }
 
-type Adder = (program: Command, context: Context) => void;
-type Loaders = Readonly<Record<string, () => Promise<Adder>>>;
+type RegisterCommand = (program: Command, context: Context) => void;
+type CommandLoaders = Readonly<Record<string, () => Promise<RegisterCommand>>>;
 
 /**
- * The commands in the order of `peer --help`. The help loads all these modules, so a command imports slow ones (libp2p,
- * git, GitHub, YAML) only when it runs.
+ * The commands, in the order of `peer --help`. The help loads all of these modules, so each command imports slow
+ * dependencies (libp2p, git, GitHub, YAML) only when it runs.
  */
-const groups: Readonly<Record<string, Loaders>> = {
+const commandGroups: Readonly<Record<string, CommandLoaders>> = {
   'Connect your PCs:': {
     init: async () => (await import('./commands/mesh.ts')).addInit,
     invite: async () => (await import('./commands/mesh.ts')).addInvite,
@@ -206,7 +212,7 @@ const groups: Readonly<Record<string, Loaders>> = {
     stop: async () => (await import('./commands/pause.ts')).addStop,
     restart: async () => (await import('./commands/pause.ts')).addRestart,
     service: async () => (await import('./commands/service.ts')).addService,
-    update: async () => (await import('./update/command.ts')).addUpdate,
+    update: async () => (await import('./update/command.ts')).addUpdateCommand,
   },
   'Turn issues into pull requests:': {
     submit: async () => (await import('./commands/submit.ts')).addSubmit,
@@ -220,8 +226,8 @@ const groups: Readonly<Record<string, Loaders>> = {
     task: async () => (await import('./commands/tasks.ts')).addTask,
     cost: async () => (await import('./cost/command.ts')).addCost,
     logs: async () => (await import('./commands/logs.ts')).addLogs,
-    diff: async () => (await import('./work/commands.ts')).addDiff,
-    checkout: async () => (await import('./work/commands.ts')).addCheckout,
+    diff: async () => (await import('./work/commands.ts')).addDiffCommand,
+    checkout: async () => (await import('./work/commands.ts')).addCheckoutCommand,
     open: async () => (await import('./commands/tasks.ts')).addOpen,
     answer: async () => (await import('./commands/retry.ts')).addAnswer,
     cancel: async () => (await import('./commands/cancel.ts')).addCancel,
@@ -232,56 +238,60 @@ const groups: Readonly<Record<string, Loaders>> = {
   'Get help:': {
     doctor: async () => (await import('./commands/doctor.ts')).addDoctor,
     agents: async () => (await import('./commands/agents.ts')).addAgents,
-    skill: async () => (await import('./work/skill.ts')).addSkill,
+    skill: async () => (await import('./work/skill.ts')).addSkillCommand,
     completion: async () => (await import('./completion/command.ts')).addCompletion,
   },
 };
 
-const commands: Loaders = Object.assign({}, ...Object.values(groups));
+const commands: CommandLoaders = Object.assign({}, ...Object.values(commandGroups));
 
 const isCommand = (name: string): boolean => Object.hasOwn(commands, name);
 
-/** The commands to load for a command line that begins with this word: one of them, or all of them for the help. */
-function needed(first: string): readonly string[] {
-  if (isCommand(first)) return [first];
-  return first === '--version' ? [] : Object.keys(commands);
+/** Returns the commands to load, given the first argument: that command alone, or all commands for the help. */
+function commandsToLoad(firstArg: string): readonly string[] {
+  if (isCommand(firstArg)) return [firstArg];
+  return firstArg === '--version' ? [] : Object.keys(commands);
 }
 
-export async function programFor(first: string, context: Context): Promise<Command> {
+export async function createProgram(firstArg: string, context: Context): Promise<Command> {
   const program = new Command('peer')
     .description('Turns GitHub issues into pull requests, with coding agents on your own PCs and no server.')
     .version(context.version, '-v, --version')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => context.out(text.trimEnd()),
-      // `run` prints the error, in one line.
+      // `run` prints the error itself, on one line.
       writeErr: () => {},
       getOutHelpWidth: () => Math.min(80, context.columns ?? 80),
     })
     .addHelpText('after', examples);
-  const wanted = needed(first);
-  for (const [heading, loaders] of Object.entries(groups)) {
+  const commandNames = commandsToLoad(firstArg);
+  for (const [heading, loaders] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
-    for (const name of wanted.filter((one) => Object.hasOwn(loaders, one)))
+    for (const name of commandNames.filter((commandName) => Object.hasOwn(loaders, commandName)))
       (await loaders[name]?.())?.(program, context);
   }
-  // Listed in the last group.
+  // The `help` command is listed in the last group.
   return program.helpCommand(true);
 }
 
-/** Answers the scripts of `peer completion` about the line that a person is typing. */
-async function complete(typed: readonly string[], context: Context): Promise<void> {
-  const words = completed(typed);
-  const program = await programFor(words.length > 1 ? (words[0] ?? '') : '', context);
+/** Handles `peer __complete`, which the shell completion scripts call with the words typed so far. */
+async function complete(typedWords: readonly string[], context: Context): Promise<void> {
+  const words = toCompletionWords(typedWords);
+  const program = await createProgram(words.length > 1 ? (words[0] ?? '') : '', context);
   const { printCompletions } = await import('./completion/answer.ts');
   await printCompletions(context, program, words);
 }
 
-/** `help` takes the names of commands, and `service install` the options of `start`. */
-function completed(typed: readonly string[]): readonly string[] {
-  if (typed[0] === 'help' && typed.length > 1) return typed.slice(1);
-  if (typed[0] === 'service' && typed[1] === 'install' && typed.length > 2) return ['start', ...typed.slice(2)];
-  return typed.length > 1 ? withoutAliases(typed) : typed;
+/**
+ * Rewrites the words for completion: `help` completes command names, and `service install` completes the options of
+ * `start`.
+ */
+function toCompletionWords(typedWords: readonly string[]): readonly string[] {
+  if (typedWords[0] === 'help' && typedWords.length > 1) return typedWords.slice(1);
+  if (typedWords[0] === 'service' && typedWords[1] === 'install' && typedWords.length > 2)
+    return ['start', ...typedWords.slice(2)];
+  return typedWords.length > 1 ? resolveAliases(typedWords) : typedWords;
 }
 
 const examples = `
@@ -295,7 +305,7 @@ work failed; 2 wrong usage or configuration; 3 cancelled; 4 no peer found;
 
 PEER_HOME names the state folder (default: ~/.issue-mesh).`;
 
-function ownVersion(): string {
+function readPackageVersion(): string {
   const { version } = JSON.parse(readFileSync(findPackageJSON(import.meta.url) ?? '', 'utf8'));
   return version;
 }

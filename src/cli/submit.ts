@@ -1,86 +1,91 @@
 import { CliError, type ExitCode, ExitCodes } from '../base/exit.ts';
 import { asFlag } from '../base/option-text.ts';
-import { checkedDraft, type RequestOrigin, type Wanted } from '../daemon/requests/draft.ts';
+import { buildCheckedDraft, type RequestOrigin, type SubmitRequest } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/record.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type AbortCheck, follow } from './follow/follow.ts';
-import { sourcesOf } from './github/view.ts';
+import { createGitHubSources } from './github/view.ts';
 import { withProgress } from './output/progress.ts';
 import { printSubmitted } from './output/submitted.ts';
 import { taskName, titleText } from './output/task-name.ts';
-import { type SubmitFlags, wantedBy } from './wanted.ts';
-import { noteLocalWork, submitHere } from './work/here.ts';
+import { parseSubmitFlags, type SubmitFlags } from './wanted.ts';
+import { submitHere, warnAboutLocalWork } from './work/here.ts';
 
 /** `peer submit`: uses the peer on this PC, or a temporary client if none is running. */
 export async function submit(context: Context, flags: SubmitFlags): Promise<void> {
-  // Reports a mistake in the flags before anything is sent to the mesh or to GitHub.
-  await submitWanted(context, flags, await wantedBy(context, flags));
+  // Parse the flags first, so usage errors are reported before anything is sent to the mesh or to GitHub.
+  await submitRequests(context, flags, await parseSubmitFlags(context, flags));
 }
 
-/** `check` is called for each followed task whenever the task changes, and `followed` gets the ids of these tasks. */
-export async function submitWanted(
+/**
+ * Submits a task for each request, then follows the tasks. Calls `check` whenever a followed task changes, and appends
+ * the ids of the followed tasks to `followedIds`.
+ */
+export async function submitRequests(
   context: Context,
   flags: SubmitFlags,
-  wanted: readonly Wanted[],
+  requests: readonly SubmitRequest[],
   check?: AbortCheck,
-  followed: string[] = [],
+  followedIds: string[] = [],
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: false });
   const { client } = connection;
-  if (flags.budgetUsd !== undefined) await noteUnknownCost(context, client);
-  const checked = checkedDrafts(context, client, flags, wanted);
-  const drafts = await withProgress(context, 'reading the issues and checking the repository', checked);
-  const prompted = flags.here === true ? undefined : wanted.find(({ type }) => type === 'prompt');
-  // Only a hint, so a clone that git cannot read does not stop the task.
-  if (prompted !== undefined) await noteLocalWork(context, prompted.repository).catch(() => {});
-  const codes: ExitCode[] = [];
+  if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
+  const pendingDrafts = buildDrafts(context, client, flags, requests);
+  const drafts = await withProgress(context, 'reading the issues and checking the repository', pendingDrafts);
+  const promptRequest = flags.here === true ? undefined : requests.find(({ type }) => type === 'prompt');
+  // Ignore errors: this is only a hint, so an unreadable clone must not block the task.
+  if (promptRequest !== undefined) await warnAboutLocalWork(context, promptRequest.repository).catch(() => {});
+  const exitCodes: ExitCode[] = [];
   const names = new Map<string, string>();
-  const each: Context = { ...context, exit: (code) => void codes.push(code) };
+  const taskContext: Context = { ...context, exit: (code) => void exitCodes.push(code) };
   for (const [index, draft] of drafts.entries()) {
     const reply = await (flags.here === true
-      ? submitHere(each, client, draft, flags)
+      ? submitHere(taskContext, client, draft, flags)
       : withProgress(
           context,
           'waiting for the PCs that store the task',
           client.submit({ draft, again: flags.again === true }),
         ));
     if (reply.type === 'refused' && drafts.length > 1) {
-      const left = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
-      throw new CliError(ExitCodes.failed, `${left}, from ${titleText(draft.title)} on: ${reply.reason}`);
+      const summary = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
+      throw new CliError(ExitCodes.failed, `${summary}, from ${titleText(draft.title)} on: ${reply.reason}`);
     }
-    const task = printSubmitted(each, reply, flags);
+    const task = printSubmitted(taskContext, reply, flags);
     if (task === null) continue;
-    followed.push(task.id);
+    followedIds.push(task.id);
     names.set(task.id, taskName(task));
   }
-  for (const id of followed) {
-    if (followed.length > 1 && flags.json !== true) context.out(`\n── ${names.get(id)}`);
-    await follow(each, client, id, flags.json === true, check);
+  for (const id of followedIds) {
+    if (followedIds.length > 1 && flags.json !== true) context.out(`\n── ${names.get(id)}`);
+    await follow(taskContext, client, id, flags.json === true, check);
   }
-  context.exit(codes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
+  context.exit(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
 }
 
-/** Checks all drafts before the first is submitted, so that one mistake does not leave half of them submitted. */
-async function checkedDrafts(
+/**
+ * Builds and validates all drafts before any is submitted, so one invalid request cannot cause a partial submission.
+ */
+async function buildDrafts(
   context: Context,
   client: ControlClient,
   flags: SubmitFlags,
-  wanted: readonly Wanted[],
+  requests: readonly SubmitRequest[],
 ): Promise<readonly Draft[]> {
-  const sources = sourcesOf(client, context.env);
+  const sources = createGitHubSources(client, context.env);
   const drafts = new Map<string, Draft>();
   const origin: RequestOrigin = { ...context, note: (text) => context.err(`note: ${text(asFlag)}`) };
-  for (const one of wanted) {
-    const draft = await checkedDraft(origin, flags, one, sources);
+  for (const request of requests) {
+    const draft = await buildCheckedDraft(origin, flags, request, sources);
     drafts.set(draft.key, draft);
   }
   return [...drafts.values()];
 }
 
-/** The `command` executor cannot tell what its program costs. */
-export async function noteUnknownCost({ err }: Context, client: ControlClient): Promise<void> {
+/** Warns that `--budget-usd` has no effect if all peers use the `command` executor, which cannot report costs. */
+export async function warnIfCostUnknown({ err }: Context, client: ControlClient): Promise<void> {
   const executors = (await client.peers()).peers.flatMap(({ executor }) => executor ?? []);
   if (executors.length > 0 && executors.every((name) => name === 'command'))
     err('note: --budget-usd has no effect: all connected peers run `command` agents, whose cost is not known');

@@ -1,31 +1,31 @@
 import type { CommanderError } from 'commander';
-import { clipped, printable } from '../base/console-text.ts';
+import { clipText, sanitizeLine } from '../base/console-text.ts';
 
-/** Turns an error of commander into one line. Pure. */
-export function usageLine({ code, message }: CommanderError, command: string): string {
+/** Formats a commander error as a one-line usage message. Pure. */
+export function formatUsageError({ code, message }: CommanderError, command: string): string {
   const help = `see \`${`peer ${command}`.trim()} --help\``;
   const text = message.replace(/^error: /, '');
-  const parts = patterns[code]?.exec(text)?.groups ?? null;
-  if (parts === null) return `${text.trim().replace(/\.$/, '')}: ${help}`;
-  const { flags = '', name = '', value = '', expected = '' } = parts;
+  const groups = patternsByErrorCode[code]?.exec(text)?.groups ?? null;
+  if (groups === null) return `${text.trim().replace(/\.$/, '')}: ${help}`;
+  const { flags = '', name = '', value = '', expected = '' } = groups;
   // `-c, --capacity <n>` → `--capacity`
-  const said = flags === '' ? nameOf(name) : (/--[\w-]+/.exec(flags)?.[0] ?? flags);
+  const subject = flags === '' ? argumentLabelOf(name) : (/--[\w-]+/.exec(flags)?.[0] ?? flags);
   switch (code) {
     case 'commander.invalidArgument':
       // `expected` comes from the parsers in values.ts.
-      return `${said} '${clipped(printable(value), 60)}' is not valid: ${expected}`;
+      return `${subject} '${clipText(sanitizeLine(value), 60)}' is not valid: ${expected}`;
     case 'commander.optionMissingArgument':
-      return `${said} needs a value, ${/<.+>/.exec(flags)?.[0] ?? ''}: ${help}`;
+      return `${subject} needs a value, ${/<.+>/.exec(flags)?.[0] ?? ''}: ${help}`;
     case 'commander.missingArgument':
-      return `${said} is missing: ${help}`;
+      return `${subject} is missing: ${help}`;
     default:
       if (command === 'watch' && value.includes('/'))
-        return `name the repository with --repo: \`peer watch --repo ${clipped(printable(value), 60)}\``;
-      return `too many arguments (${clipped(printable(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
+        return `name the repository with --repo: \`peer watch --repo ${clipText(sanitizeLine(value), 60)}\``;
+      return `too many arguments (${clipText(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
   }
 }
 
-const patterns: Readonly<Record<string, RegExp>> = {
+const patternsByErrorCode: Readonly<Record<string, RegExp>> = {
   'commander.invalidArgument':
     /^(?:option '(?<flags>.+?)' argument|command-argument value) '(?<value>.*?)' is invalid(?: for argument '(?<name>\w+)')?\. (?<expected>.+)$/s,
   'commander.optionMissingArgument': /^option '(?<flags>.+)' argument missing$/,
@@ -33,6 +33,6 @@ const patterns: Readonly<Record<string, RegExp>> = {
   'commander.excessArguments': /Expected (?<expected>\d+) arguments? but got \d+: (?<value>.+)\.$/s,
 };
 
-/** How messages name the arguments. */
-const names: Readonly<Record<string, string>> = { id: 'the task id', text: 'the answer' };
-const nameOf = (argument: string): string => names[argument] ?? argument;
+/** Display names of positional arguments in error messages. */
+const argumentLabels: Readonly<Record<string, string>> = { id: 'the task id', text: 'the answer' };
+const argumentLabelOf = (argument: string): string => argumentLabels[argument] ?? argument;

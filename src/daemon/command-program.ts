@@ -6,8 +6,8 @@ import { run } from '../base/run.ts';
 import { git } from '../git/git.ts';
 import { mayRunCommand } from './start-options.ts';
 
-/** A word that the shell does not change, except for a leading `~`: no assignment, quotes or patterns. */
-const plainWord = /^(?:~\/)?[\p{L}\p{M}\p{N}_./+@%:,-]+$/u;
+/** Matches a word that the shell takes literally, apart from a leading `~`: no assignment, quotes or globs. */
+const literalWordPattern = /^(?:~\/)?[\p{L}\p{M}\p{N}_./+@%:,-]+$/u;
 
 interface AgentFlags {
   readonly executors?: readonly string[];
@@ -15,70 +15,72 @@ interface AgentFlags {
 }
 
 /**
- * Says why the agent's command line cannot run. Null if its first word names a program or is too complex to check, or
- * if another executor runs. `cwd` is the folder in which the user wrote the command.
+ * Returns why the agent's command line cannot run. Returns null if the command looks runnable, is too complex to check,
+ * or is unused because another executor runs. `cwd` is the folder in which the user wrote the command.
  */
-export async function commandTrouble(
+export async function findCommandProblem(
   { executors = ['auto'], command }: AgentFlags,
   cwd: string,
 ): Promise<string | null> {
   if (!mayRunCommand(executors)) return null;
-  const [first = ''] = (command ?? '').trim().split(/[;&|<>()\n]/, 1);
-  const [word = '', ...rest] = first.split(/\s+/);
-  if (!plainWord.test(word)) return null;
-  const trouble = word.includes('/') ? await troubleWithFile(word, cwd, troubleAt) : await troubleOnPath(word);
-  if (trouble !== null || !interpreters.test(basename(word))) return trouble;
-  const script = rest.find((one) => !one.startsWith('-')) ?? '';
-  return plainWord.test(script) ? troubleWithFile(script, cwd, (path) => troubleWithScript(path, word)) : null;
+  const [firstCommand = ''] = (command ?? '').trim().split(/[;&|<>()\n]/, 1);
+  const [word = '', ...args] = firstCommand.split(/\s+/);
+  if (!literalWordPattern.test(word)) return null;
+  const problem = word.includes('/')
+    ? await findFileProblem(word, cwd, findExecutableProblem)
+    : await findPathLookupProblem(word);
+  if (problem !== null || !interpreterPattern.test(basename(word))) return problem;
+  const script = args.find((arg) => !arg.startsWith('-')) ?? '';
+  return literalWordPattern.test(script) ? findFileProblem(script, cwd, (path) => findScriptProblem(path, word)) : null;
 }
 
-/** Programs whose first argument is the agent's script. */
-const interpreters = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|node|deno|bun|tsx|ruby|perl|php)$/;
-const shells = /sh$/;
+/** Interpreters whose first argument is the agent's script. */
+const interpreterPattern = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|node|deno|bun|tsx|ruby|perl|php)$/;
+const shellPattern = /sh$/;
 
-async function troubleOnPath(word: string): Promise<string | null> {
+async function findPathLookupProblem(word: string): Promise<string | null> {
   if (await isKnownToShell(word)) return null;
   return `program ${word} not found on the PATH: check the command, or give the program's absolute path`;
 }
 
-async function troubleWithFile(
+async function findFileProblem(
   word: string,
   cwd: string,
   check: (path: string) => Promise<string | null>,
 ): Promise<string | null> {
   const path = word.replace(/^~(?=\/)/, homedir());
   if (path.startsWith('/')) return check(path);
-  // A program that is committed to the repository is in every clone.
+  // A file that is committed to the repository exists in every clone.
   if (!(await isFile(resolve(cwd, path))) || (await isInRepository(path, cwd))) return null;
   return `${word} is relative to each task's clone, not to this folder: give the absolute path, ${resolve(cwd, path)}`;
 }
 
-async function troubleAt(path: string): Promise<string | null> {
+async function findExecutableProblem(path: string): Promise<string | null> {
   if (!(await isFile(path))) return `program ${path} not found: check the command`;
   try {
     await access(path, constants.X_OK);
   } catch {
     return `${path} is not executable: run \`chmod +x ${path}\``;
   }
-  const [, interpreter, argument] = /^#! *(\S+)(?: +(\S+))?/.exec(await beginningOf(path)) ?? [];
+  const [, interpreter, argument] = /^#! *(\S+)(?: +(\S+))?/.exec(await readHead(path)) ?? [];
   if (interpreter === undefined) return null;
-  if (await hasWindowsLines(path)) return windowsLines(path);
-  const needed = basename(interpreter) === 'env' && argument !== undefined ? argument : interpreter;
-  if (needed.startsWith('-') || (await isKnownToShell(needed))) return null;
-  return `${path} needs ${needed}, which is not installed: install it, or correct the first line of the file`;
+  if (await hasCrlf(path)) return crlfMessage(path);
+  const requiredCommand = basename(interpreter) === 'env' && argument !== undefined ? argument : interpreter;
+  if (requiredCommand.startsWith('-') || (await isKnownToShell(requiredCommand))) return null;
+  return `${path} needs ${requiredCommand}, which is not installed: install it, or correct the first line of the file`;
 }
 
-async function troubleWithScript(path: string, interpreter: string): Promise<string | null> {
+async function findScriptProblem(path: string, interpreter: string): Promise<string | null> {
   if (!(await isFile(path))) return `file ${path} not found: check the command`;
-  return shells.test(interpreter) && (await hasWindowsLines(path)) ? windowsLines(path) : null;
+  return shellPattern.test(interpreter) && (await hasCrlf(path)) ? crlfMessage(path) : null;
 }
 
-const windowsLines = (path: string): string =>
+const crlfMessage = (path: string): string =>
   `${path} has Windows line ends (CRLF), so it cannot run: save it with Unix line ends (LF)`;
 
-const hasWindowsLines = async (path: string): Promise<boolean> => /^[^\n]*\r\n/.test(await beginningOf(path));
+const hasCrlf = async (path: string): Promise<boolean> => /^[^\n]*\r\n/.test(await readHead(path));
 
-async function beginningOf(path: string): Promise<string> {
+async function readHead(path: string): Promise<string> {
   const file = await open(path).catch(() => null);
   if (file === null) return '';
   try {
@@ -89,13 +91,13 @@ async function beginningOf(path: string): Promise<string> {
   }
 }
 
-/** Whether the shell knows the word: as a program on the PATH, a builtin, or a keyword such as `if`. */
+/** Whether the shell can resolve the word: as an executable on the PATH, a builtin, or a keyword such as `if`. */
 async function isKnownToShell(word: string): Promise<boolean> {
   const { failed } = await run('/bin/sh', ['-c', 'command -v "$1"', 'sh', word]);
   return !failed;
 }
 
-/** Whether git tracks this path relative to the top folder, where the command runs. */
+/** Whether git tracks this path, taken relative to the repository root, where the command runs. */
 async function isInRepository(path: string, cwd: string): Promise<boolean> {
   try {
     await git(['ls-files', '--error-unmatch', '--', `:(top,literal)${normalize(path)}`], { cwd });
@@ -106,6 +108,6 @@ async function isInRepository(path: string, cwd: string): Promise<boolean> {
 }
 
 async function isFile(path: string): Promise<boolean> {
-  const found = await stat(path).catch(() => null);
-  return found?.isFile() === true;
+  const stats = await stat(path).catch(() => null);
+  return stats?.isFile() === true;
 }

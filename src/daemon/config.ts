@@ -1,33 +1,39 @@
-import { repositoryNamed } from '../agents/intake/repository.ts';
+import { normalizeRepositoryName } from '../agents/intake/repository.ts';
 import type { Environment } from '../github/api/settings.ts';
-import { type Config, loadConfig, settingPlace } from '../peer/home/config.ts';
+import { type Config, loadConfig, locateSetting } from '../peer/home/config.ts';
 import type { Home } from '../peer/home/home.ts';
 
-/** These have a value for each repository. */
-const ofRepositories = ['verify', 'setup', 'lend', 'allowWorkflows', 'signOff'] as const;
+/** Settings that hold one value per repository. */
+const perRepositorySettings = ['verify', 'setup', 'lend', 'allowWorkflows', 'signOff'] as const;
 
-/** `owner/name`, a path, or anything with a colon, as URLs have. */
+/** Matches `owner/name`, an absolute path, or anything with a colon, such as a URL. */
 const isRepository = (name: string): boolean => /^(?:[\w-]+\/[\w.-]+$|\/|[^:]+:)/.test(name);
 
 /**
- * Reads config.json, where people name a repository by its page, its clone URL or its folder. Here it has the name that
- * tasks give it. `warn` is told what has no effect.
+ * Loads config.json and normalizes its repository keys (web URL, clone URL or folder) to the names that tasks use.
+ * Calls `warn` for each entry that has no effect.
  * @throws HomeError
  */
-export async function configFor(env: Environment, home: Home, warn?: (reason: string) => void): Promise<Config> {
+export async function loadNormalizedConfig(
+  env: Environment,
+  home: Home,
+  warn?: (reason: string) => void,
+): Promise<Config> {
   const config = await loadConfig(home, warn);
-  const named = ofRepositories.flatMap((setting) => {
+  const normalizedSettings = perRepositorySettings.flatMap((setting) => {
     const values = Object.entries(config[setting] ?? {});
     return values.length === 0
       ? []
-      : [[setting, Object.fromEntries(values.map(([name, value]) => [repositoryNamed(name, env), value]))]];
+      : [[setting, Object.fromEntries(values.map(([name, value]) => [normalizeRepositoryName(name, env), value]))]];
   });
-  for (const setting of warn === undefined ? [] : ofRepositories) {
-    const others = Object.keys(config[setting] ?? {}).filter((key) => !isRepository(repositoryNamed(key, env)));
-    for (const key of others) {
-      const where = `${await settingPlace(home, [setting, key])}: "${setting}", ${JSON.stringify(key)}`;
-      warn?.(`${where} is not a repository, so it has no effect: write owner/name, a URL, or the path of a folder`);
+  for (const setting of warn === undefined ? [] : perRepositorySettings) {
+    const invalidKeys = Object.keys(config[setting] ?? {}).filter(
+      (key) => !isRepository(normalizeRepositoryName(key, env)),
+    );
+    for (const key of invalidKeys) {
+      const location = `${await locateSetting(home, [setting, key])}: "${setting}", ${JSON.stringify(key)}`;
+      warn?.(`${location} is not a repository, so it has no effect: write owner/name, a URL, or the path of a folder`);
     }
   }
-  return { ...config, ...Object.fromEntries(named) };
+  return { ...config, ...Object.fromEntries(normalizedSettings) };
 }

@@ -1,7 +1,7 @@
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { z } from 'zod';
 import { messageOf } from '../base/exit.ts';
-import { parseAs } from '../base/parse-json.ts';
+import { parseJsonAs } from '../base/parse-json.ts';
 import { every } from '../base/supervisor.ts';
 import {
   type CostRow,
@@ -10,30 +10,30 @@ import {
   endedCosts,
   mergeByMaximum,
   runningCosts,
-  summed,
+  sumRows,
 } from '../facts/costs.ts';
 import { tasksJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
-import { readIfIntact, writeAtomically } from '../peer/home/files.ts';
+import { tryReadFile, writeAtomically } from '../peer/home/files.ts';
 import type { PeerService } from '../peer/service.ts';
 import { defaultTiming } from '../protocol/timing.ts';
 import type { Tombstone } from '../protocol/tombstone.ts';
 
 const dayMs = 24 * 3_600_000;
-const keptMs = 366 * dayMs;
-const everyMs = 3_600_000;
+const retentionMs = 366 * dayMs;
+const saveIntervalMs = 3_600_000;
 
-const bookSchema = z.object({
-  /** When this PC last looked at the tasks of the mesh. */
+const ledgerSchema = z.object({
+  /** When this PC last read the mesh's tasks. */
   seenAt: z.number(),
-  /** From when to when it missed tasks, because it was off for longer than these are kept. */
+  /** The [from, to] intervals in which this PC missed tasks, because it was off for longer than tasks are retained. */
   gaps: z.array(z.tuple([z.number(), z.number()])),
   rows: z.array(costRowSchema),
 });
-type Book = z.infer<typeof bookSchema>;
+type Ledger = z.infer<typeof ledgerSchema>;
 
-export interface CostBook extends AsyncDisposable {
-  /** All costs of the mesh that this PC knows, by day, for a year. */
+export interface CostLedger extends AsyncDisposable {
+  /** Returns the mesh's daily costs for the last year, as far as this PC knows them. */
   rows(): readonly CostRow[];
 }
 
@@ -44,76 +44,78 @@ interface Options {
 }
 
 /**
- * Remembers for a year what the mesh's agents have cost. Each PC reads that from the tasks, which it has anyway, and
- * adds up the days before these are removed. So it does not matter which PCs are on.
+ * Opens the ledger that retains the mesh's agent costs for a year. Each PC computes daily totals from its own copy of
+ * the tasks before they expire, so the result does not depend on which PCs are online.
  */
-export async function openCostBook(
+export async function openCostLedger(
   service: Pick<PeerService, 'view'>,
   { path, log, now = Date.now }: Options,
-): Promise<CostBook> {
-  let saved = (await readIfIntact(path)) ?? '';
-  let book = parsed(saved);
-  const look = (): readonly CostRow[] => {
+): Promise<CostLedger> {
+  let savedText = (await tryReadFile(path)) ?? '';
+  let ledger = parseLedger(savedText);
+  const refresh = (): readonly CostRow[] => {
     const [tasks, nowMs] = [tasksJson(service.view()), now()];
-    book = updated(book, endedCosts(tasks), nowMs);
+    ledger = updateLedger(ledger, endedCosts(tasks), nowMs);
     return runningCosts(tasks, nowMs);
   };
   const save = async (): Promise<void> => {
-    look();
-    const text = packed(book);
-    if (text === saved) return;
+    refresh();
+    const text = serializeLedger(ledger);
+    if (text === savedText) return;
     await writeAtomically(path, text);
-    saved = text;
+    savedText = text;
   };
   const trySave = (): Promise<void> => save().catch((error) => log('warn', 'costs', { reason: messageOf(error) }));
-  const stop = every('saving the costs', everyMs, save);
+  const stopSaving = every('saving the costs', saveIntervalMs, save);
   await trySave();
   return {
     rows: () => {
-      const running = look();
-      return summed([...book.rows, ...missed(book, service.view().tombstones(), now()), ...running]);
+      const runningRows = refresh();
+      return sumRows([...ledger.rows, ...missedCosts(ledger, service.view().tombstones(), now()), ...runningRows]);
     },
     [Symbol.asyncDispose]: async () => {
-      stop();
+      stopSaving();
       await trySave();
     },
   };
 }
 
-function updated({ seenAt, gaps, rows }: Book, ended: readonly CostRow[], nowMs: number): Book {
-  const [keptFrom, firstDay] = [nowMs - defaultTiming.keepFinishedMs, dayText(nowMs - keptMs)];
+function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRow[], nowMs: number): Ledger {
+  const [tasksRetainedFrom, firstDay] = [nowMs - defaultTiming.keepFinishedMs, dayText(nowMs - retentionMs)];
   return {
-    // With a dead hardware clock, the time may be months in the past.
+    // Never move backwards: with a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(seenAt, nowMs),
-    gaps: seenAt < keptFrom ? [...gaps, [seenAt, keptFrom]] : gaps,
-    rows: mergeByMaximum(rows, ended).filter(({ day }) => day >= firstDay),
+    gaps: seenAt < tasksRetainedFrom ? [...gaps, [seenAt, tasksRetainedFrom]] : gaps,
+    rows: mergeByMaximum(rows, endedRows).filter(({ day }) => day >= firstDay),
   };
 }
 
-/** Of tasks that began and ended in a gap, their totals are still known. */
-function missed({ gaps }: Book, tombstones: readonly Tombstone[], nowMs: number): readonly CostRow[] {
+/** Recovers costs from tombstones for tasks that began and ended within a gap. Only their totals are available. */
+function missedCosts({ gaps }: Ledger, tombstones: readonly Tombstone[], nowMs: number): readonly CostRow[] {
   return tombstones.flatMap(({ createdAt, endedAt, repository, attempts: runs, spentUsd }) => {
-    const isMissed = gaps.some(([from, to]) => createdAt >= from && endedAt < to) && endedAt > nowMs - keptMs;
+    const isMissed = gaps.some(([from, to]) => createdAt >= from && endedAt < to) && endedAt > nowMs - retentionMs;
     if (!isMissed || spentUsd === 0) return [];
     return [{ day: dayText(endedAt), repository, peer: null, agent: null, costUsd: spentUsd, runs, unpriced: 0 }];
   });
 }
 
-/** By default, brotli takes seconds for a busy year. The peer would answer nobody meanwhile, and lose its leases. */
-const quick = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
+/**
+ * At the default quality, brotli blocks the event loop for seconds on a busy year, and the peer would lose its leases.
+ */
+const fastBrotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 
-/** A tenth of a cent is exact enough for a year, and compresses well. */
-function packed({ seenAt, gaps, rows }: Book): string {
-  const short = rows.map((row) => ({ ...row, costUsd: row.costUsd && Math.round(row.costUsd * 1_000) / 1_000 }));
-  const book: Book = { seenAt, gaps, rows: short };
-  return brotliCompressSync(JSON.stringify(book), quick).toString('base64');
+/** Compresses the ledger. Rounds costs to a tenth of a cent, which is precise enough and compresses well. */
+function serializeLedger({ seenAt, gaps, rows }: Ledger): string {
+  const roundedRows = rows.map((row) => ({ ...row, costUsd: row.costUsd && Math.round(row.costUsd * 1_000) / 1_000 }));
+  const ledger: Ledger = { seenAt, gaps, rows: roundedRows };
+  return brotliCompressSync(JSON.stringify(ledger), fastBrotliOptions).toString('base64');
 }
 
-/** If the file is missing or damaged, the book begins anew with what the tasks say. */
-function parsed(text: string): Book {
+/** Parses the ledger file. Returns an empty ledger if the file is missing or corrupt, to be refilled from the tasks. */
+function parseLedger(text: string): Ledger {
   let json = '';
   try {
     json = brotliDecompressSync(Buffer.from(text, 'base64')).toString();
   } catch {}
-  return parseAs(bookSchema, json) ?? { seenAt: 0, gaps: [], rows: [] };
+  return parseJsonAs(ledgerSchema, json) ?? { seenAt: 0, gaps: [], rows: [] };
 }

@@ -3,16 +3,16 @@ import { networkInterfaces } from 'node:os';
 import type { Hono } from 'hono';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
-import { failure } from '../peer/control/app.ts';
+import { errorResponse } from '../peer/control/app.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
 import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
-import { type Interfaces, lanInterfaces } from '../peer/network/discovery/multicast.ts';
+import { lanInterfaces, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
 import { isContainer } from '../sandbox/why-not.ts';
 import type { StartOptions } from './start-options.ts';
 
-/** Nothing of it is loaded where nobody asks for it. */
+/** Starts the HTTP API if it is enabled. Imports the server lazily, so peers without it never load the code. */
 export async function openHttp(
   { http: address }: Pick<StartOptions, 'http'>,
   home: Home,
@@ -20,19 +20,21 @@ export async function openHttp(
 ): Promise<HttpApi | null> {
   if (address === null) return null;
   const { openHttpApi } = await import('../peer/control/http/server.ts');
-  const { apiToken } = await import('../peer/control/http/token.ts');
-  const token = await apiToken(home, env);
-  secrets.learn('the token of the HTTP API', token);
+  const { loadApiToken } = await import('../peer/control/http/token.ts');
+  const token = await loadApiToken(home, env);
+  secrets.register('the token of the HTTP API', token);
   return openHttpApi({ address, token });
 }
 
-/** Makes links to the page with the state of the mesh. Only this PC can ask for one, over the control socket. */
-export const pageLinks =
+/**
+ * Adds the route that creates sign-in links to the status page. The route is served only on the local control socket.
+ */
+export const pageLinkRoutes =
   (http: HttpApi | null) =>
   (app: Hono): void => {
     app.post('/api/page-link', (c) => {
-      if (http !== null) return c.json({ url: new URL(http.signInPath(), reachable(http.url)).href });
-      return failure(
+      if (http !== null) return c.json({ url: new URL(http.createSignInPath(), toReachableUrl(http.url)).href });
+      return errorResponse(
         c,
         'conflict',
         'the peer serves no page: stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone',
@@ -40,38 +42,41 @@ export const pageLinks =
     });
   };
 
-/** An address that listens everywhere is not one that a phone can open. */
-function reachable(url: string): URL {
-  const at = new URL(url);
-  const isEverywhere = at.hostname === '0.0.0.0' || at.hostname === '[::]';
-  if (isEverywhere) at.hostname = lanInterfaces(outside()).find(isIPv4) ?? '127.0.0.1';
-  return at;
+/** Replaces a wildcard host with a LAN address that a phone can open. */
+function toReachableUrl(url: string): URL {
+  const parsedUrl = new URL(url);
+  const isWildcard = parsedUrl.hostname === '0.0.0.0' || parsedUrl.hostname === '[::]';
+  if (isWildcard) parsedUrl.hostname = lanInterfaces(externalInterfaces()).find(isIPv4) ?? '127.0.0.1';
+  return parsedUrl;
 }
 
 /**
- * Without the networks of containers and virtual machines, which are only on this PC. Docker gives them names such as
+ * Returns the network interfaces, except the host-only networks of containers and VMs. Docker names its bridges like
  * `br-5f2c1a9be043`.
  */
-const outside = (): Interfaces =>
+const externalInterfaces = (): NetworkInterfaces =>
   Object.fromEntries(
     Object.entries(networkInterfaces()).filter(
       ([name]) => !/^(?:docker|br-[\da-f]{12}$|podman|cni|veth|virbr|vmnet|vboxnet)/.test(name),
     ),
   );
 
-/** Where people find the token. */
-export const tokenPlace = ({ apiToken }: Home, env: ProcessContext['env']): string =>
+/** Returns where the user finds the API token: an environment variable or a file path. */
+export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): string =>
   env.PEER_API_TOKEN ? 'PEER_API_TOKEN' : apiToken;
 
-/** A container has to listen on all its addresses: who can reach them is decided outside. */
-export function warnOfOpenApi(url: string, log: Log, inContainer = isContainer()): void {
+/**
+ * Warns if the API listens beyond loopback. A container gets only a hint: it must listen on all addresses, and its host
+ * controls access.
+ */
+export function warnIfApiExposed(url: string, log: Log, inContainer = isContainer()): void {
   if (isLoopback(new URL(url).hostname)) return;
   if (inContainer) log('info', 'http', { reason: containerHint });
-  else log('warn', 'http', { reason: warning });
+  else log('warn', 'http', { reason: noTlsWarning });
 }
 
 const containerHint = 'the HTTP API has no TLS: publish its port on 127.0.0.1 only, as compose.yaml does';
 
-const warning =
+const noTlsWarning =
   'other PCs can reach the HTTP API, but it has no TLS, so anybody on the network path can read its token: ' +
   'listen on 127.0.0.1 and use an SSH tunnel or a proxy with TLS, unless you trust the whole network';

@@ -1,29 +1,32 @@
-import { accountOf } from '../agents/executors/account.ts';
-import type { ChosenAgent, ChosenAgents, NoneChosen, Reviewer } from '../agents/executors/choose.ts';
+import { accountHashOf } from '../agents/executors/account.ts';
+import type { ChosenAgent, ChosenAgents, ExecutorChoiceFailure, Reviewer } from '../agents/executors/choose.ts';
 import type { SpecialistCatalogue } from '../agents/specialists/catalogue.ts';
 import type { Agent, CoreConfig } from '../peer/core/step/io.ts';
 import type { Problem } from '../peer/problems.ts';
-import type { Sandboxes } from '../sandbox/sandbox.ts';
+import type { SandboxFactory } from '../sandbox/sandbox.ts';
 
-/** What this PC offers to the tasks of the mesh. */
+/** The agents, reviewer, specialists and sandboxes that this PC offers to the mesh. */
 export interface Offer {
-  readonly chosen: ChosenAgents | NoneChosen;
-  /** Null if nobody wants reviews. */
+  /** The selected agents, or the reason why there are none. */
+  readonly chosen: ChosenAgents | ExecutorChoiceFailure;
+  /** Null if reviews are not configured. */
   readonly reviewing: Reviewer | null;
   readonly catalogue: SpecialistCatalogue;
-  readonly sandboxes: Sandboxes;
-  /** Why it offers nothing until a person acts, and the peer starts again. */
+  readonly sandboxes: SandboxFactory;
+  /** Problems that keep this PC from taking work until the user fixes them and restarts the peer. */
   readonly problems: readonly Problem[];
 }
 
-/** What the other peers hear of the agents of this PC. */
-export async function announced(chosen: ChosenAgents | NoneChosen): Promise<CoreConfig['executor']> {
+/** Describes this PC's agents in the form that is advertised to other peers. */
+export async function toAdvertisedAgents(
+  chosen: ChosenAgents | ExecutorChoiceFailure,
+): Promise<CoreConfig['executor']> {
   if ('reason' in chosen) return { fixes: chosen.fixes };
-  const agentOf = async ({ executor: { name, isPrepaid = false }, env }: ChosenAgent): Promise<Agent> => ({
+  const toAgent = async ({ executor: { name, isPrepaid = false }, env }: ChosenAgent): Promise<Agent> => ({
     name,
-    account: await accountOf(name, env),
+    account: await accountHashOf(name, env),
     isPrepaid,
   });
-  const [first, ...next] = chosen.agents;
-  return { ...(await agentOf(first)), next: await Promise.all(next.map(agentOf)) };
+  const [primary, ...fallbacks] = chosen.agents;
+  return { ...(await toAgent(primary)), next: await Promise.all(fallbacks.map(toAgent)) };
 }

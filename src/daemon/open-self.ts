@@ -1,45 +1,44 @@
-import { clipped, printable } from '../base/console-text.ts';
+import { clipText, sanitizeLine } from '../base/console-text.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
 import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../peer/home/identity.ts';
-import { type RestoredState, restore } from '../peer/restore.ts';
+import { type RestoredState, restoreState } from '../peer/restore.ts';
 import { createLevelStore } from '../peer/store/level-store.ts';
-import type { Loss, Store, Unreadable } from '../peer/store/store.ts';
+import type { DataLoss, Store, UnreadableRecord } from '../peer/store/store.ts';
 import type { Verify } from '../protocol/record.ts';
 
 /** The peer's identity and its stored state. */
-export interface Self {
+export interface LocalPeerState {
   readonly identity: Identity & { readonly verify: Verify };
   readonly store: Store;
   readonly restored: RestoredState;
 }
 
-const mostNamed = 3;
-/** In characters. */
-const maxReason = 100;
+const maxListedRecords = 3;
+const maxReasonLength = 100;
 
 /**
- * Opens the store and the identity. If the store may have lost votes, the peer discards its identity and continues with
- * a new one: to the mesh, the old peer is a PC that never comes back.
- * @throws StoreError, HomeError.
+ * Opens the store and the identity. If the store may have lost votes, discards the identity and creates a new one. The
+ * mesh then treats the old peer as a PC that never returns.
+ * @throws StoreError or HomeError
  */
-export async function openSelf(home: Home, log: Log): Promise<Self> {
+export async function openPeerState(home: Home, log: Log): Promise<LocalPeerState> {
   const store = createLevelStore(home.store);
   const verify = createVerify();
-  const restored = await restore(store, verify, async (loss) => {
-    const known = await readIdentity(home);
-    if (known === null || loss === null) return known !== null;
-    const why = `${lossText(home, loss)}, so this PC may have forgotten votes and joins as a new peer`;
-    const fix = `\`peer adopt TASK\` continues a task that waits for the old one, ${known.peer}`;
-    log('warn', 'new-identity', { reason: `${why}; ${fix}` });
+  const restored = await restoreState(store, verify, async (loss) => {
+    const oldIdentity = await readIdentity(home);
+    if (oldIdentity === null || loss === null) return oldIdentity !== null;
+    const cause = `${describeLoss(home, loss)}, so this PC may have forgotten votes and joins as a new peer`;
+    const hint = `\`peer adopt TASK\` continues a task that waits for the old one, ${oldIdentity.peer}`;
+    log('warn', 'new-identity', { reason: `${cause}; ${hint}` });
     await removeIdentity(home);
     return false;
   });
-  if (restored.unreadable.length > 0) log('warn', 'store', { reason: unreadableText(restored.unreadable) });
+  if (restored.unreadable.length > 0) log('warn', 'store', { reason: describeUnreadable(restored.unreadable) });
   return { identity: { ...(await loadIdentity(home)), verify }, store, restored };
 }
 
-function lossText({ store }: Home, loss: Loss): string {
+function describeLoss({ store }: Home, loss: DataLoss): string {
   switch (loss.type) {
     case 'missing':
       return `${store} is missing or empty`;
@@ -54,9 +53,11 @@ function lossText({ store }: Home, loss: Loss): string {
   }
 }
 
-function unreadableText(unreadable: readonly Unreadable[]): string {
-  const named = unreadable.slice(0, mostNamed).map(({ key, why }) => `${key} (${clipped(printable(why), maxReason)})`);
-  const rest = unreadable.length - named.length;
-  const what = unreadable.length === 1 ? '1 record' : `${unreadable.length} records`;
-  return `set aside ${what} that cannot be read: ${[...named, ...(rest > 0 ? [`${rest} more`] : [])].join(', ')}`;
+function describeUnreadable(unreadable: readonly UnreadableRecord[]): string {
+  const listedRecords = unreadable
+    .slice(0, maxListedRecords)
+    .map(({ key, why }) => `${key} (${clipText(sanitizeLine(why), maxReasonLength)})`);
+  const omittedCount = unreadable.length - listedRecords.length;
+  const countText = unreadable.length === 1 ? '1 record' : `${unreadable.length} records`;
+  return `set aside ${countText} that cannot be read: ${[...listedRecords, ...(omittedCount > 0 ? [`${omittedCount} more`] : [])].join(', ')}`;
 }

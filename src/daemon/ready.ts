@@ -1,93 +1,95 @@
-import { type ChosenAgents, executorText, type NoneChosen } from '../agents/executors/choose.ts';
-import { nameText, printable } from '../base/console-text.ts';
+import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '../agents/executors/choose.ts';
+import { sanitizeLine, sanitizeName } from '../base/console-text.ts';
 import { wrap } from '../base/width.ts';
 import type { TokenCheck } from '../github/api/access.ts';
 import type { PeerService } from '../peer/service.ts';
 
-/** Where the HTTP API is, and its token. */
-export interface Api {
+/** The URL of the HTTP API and the location of its token. */
+export interface HttpApiInfo {
   readonly url: string;
-  /** A file, or a variable. */
+  /** A file path or the name of an environment variable. */
   readonly tokenIn: string;
 }
 
-/** What the peer has found out about this PC while starting. */
-export interface Overview {
-  readonly agents: ChosenAgents | NoneChosen;
-  /** Null: GitHub has not answered yet. */
+/** The data for the summary that the peer prints after startup. */
+export interface StartupOverview {
+  readonly agents: ChosenAgents | ExecutorChoiceFailure;
+  /** Null if GitHub has not answered yet. */
   readonly github: TokenCheck | null;
-  readonly api: Api | null;
-  /** Null from the second start on. The code is null where it must not be shown, as in a log file. */
+  readonly api: HttpApiInfo | null;
+  /** Set only on the first start. `joinCode` is null where the code must not be shown, such as in a log file. */
   readonly first: { readonly joinCode: string | null } | null;
 }
 
-type Fact = readonly [label: string, text: string];
+type Row = readonly [label: string, text: string];
 
 const labelWidth = 10;
-export const usualColumns = 80;
+export const defaultColumns = 80;
 
-/** The line that says that the peer is ready. Programs wait for it. */
+/** Formats the line that announces that the peer is ready. Scripts wait for this line. */
 export function readyText(service: Pick<PeerService, 'name' | 'mesh' | 'addresses'>): string {
-  const [address] = service.addresses().map(dialable);
-  return `ready: ${nameText(service.name)} in the mesh ${nameText(service.mesh)}${address === undefined ? '' : `, on ${address}`}`;
+  const [address] = service.addresses().map(toHostPort);
+  return `ready: ${sanitizeName(service.name)} in the mesh ${sanitizeName(service.mesh)}${address === undefined ? '' : `, on ${address}`}`;
 }
 
-/** The same with `--log-format json`. Fields may be added but never renamed. */
-export const readyJson = (service: Pick<PeerService, 'self' | 'addresses'>, api: Api | null) => ({
+/** The ready line for `--log-format json`. Fields may be added but never renamed. */
+export const readyJson = (service: Pick<PeerService, 'self' | 'addresses'>, api: HttpApiInfo | null) => ({
   event: 'ready',
   peer: service.self,
   addresses: service.addresses(),
   ...(api && { api }),
 });
 
-/** `192.168.1.10:4001`, as `--peer` takes it. */
-function dialable(multiaddr: string): string {
+/** Converts a multiaddr to the form that `--peer` accepts, such as `192.168.1.10:4001`. */
+function toHostPort(multiaddr: string): string {
   const [, version, host, port] = /^\/(ip4|ip6|dns)\/([^/]+)\/tcp\/(\d+)/.exec(multiaddr) ?? [];
   if (host === undefined) return multiaddr;
   return `${version === 'ip6' ? `[${host}]` : host}:${port}`;
 }
 
-/** What this PC can do, and at its first start also what to do next. */
-export function overviewText({ agents, github, api, first }: Overview, columns: number | null): string {
-  const facts: readonly Fact[] = [
-    ...agentFacts(agents),
+/** Formats the summary of this PC's capabilities. On the first start, adds the next steps. */
+export function overviewText({ agents, github, api, first }: StartupOverview, columns: number | null): string {
+  const rows: readonly Row[] = [
+    ...agentRows(agents),
     ['GitHub', gitHubText(github)],
     ...(api === null ? [] : [['API', `${api.url}, token in ${api.tokenIn}`] as const]),
     ...(columns === null
       ? []
       : [['stop', 'Ctrl-C; to run it without this terminal: peer start --background'] as const]),
-    ...(first === null || 'reason' in agents ? [] : [['next', `in another terminal: ${firstTask(github)}`] as const]),
-    ...(first === null ? [] : [moreFact(first.joinCode)]),
+    ...(first === null || 'reason' in agents
+      ? []
+      : [['next', `in another terminal: ${exampleCommand(github)}`] as const]),
+    ...(first === null ? [] : [morePcsRow(first.joinCode)]),
   ];
-  const lines = facts.flatMap(([label, text]) =>
-    wrap(printable(text), Math.max(20, (columns ?? usualColumns) - labelWidth - 2)).map(
+  const lines = rows.flatMap(([label, text]) =>
+    wrap(sanitizeLine(text), Math.max(20, (columns ?? defaultColumns) - labelWidth - 2)).map(
       (line, index) => `  ${(index === 0 ? label : '').padEnd(labelWidth)}${line}`,
     ),
   );
-  // On its own line, the join code is easy to copy.
-  const join = first?.joinCode == null ? [] : [`  peer join ${first.joinCode}`, '  peer start'];
-  return [...lines, ...join].join('\n');
+  // Put the join code on its own unwrapped line, so it is easy to copy.
+  const joinLines = first?.joinCode == null ? [] : [`  peer join ${first.joinCode}`, '  peer start'];
+  return [...lines, ...joinLines].join('\n');
 }
 
-/** Without a GitHub login, only local folders and other git servers work. */
-const firstTask = (github: TokenCheck | null): string =>
+/** Suggests a first command. Without a GitHub login, only local folders and other git servers work. */
+const exampleCommand = (github: TokenCheck | null): string =>
   github?.type === 'none'
     ? "peer submit --prompt 'What to do' --repo ./my-repository"
     : 'peer submit 7 --repo OWNER/NAME';
 
-const moreFact = (joinCode: string | null): Fact => [
+const morePcsRow = (joinCode: string | null): Row => [
   'more PCs',
   joinCode === null
     ? '`peer invite` here prints the code for `peer join CODE` there'
     : 'install `peer` there, and run:',
 ];
 
-function agentFacts(chosen: ChosenAgents | NoneChosen): readonly Fact[] {
+function agentRows(chosen: ChosenAgents | ExecutorChoiceFailure): readonly Row[] {
   if ('reason' in chosen)
     return [['agent', `none, so this PC takes no work: ${chosen.fixes.join(', or ') || chosen.reason}`]];
   return [
-    ...chosen.agents.map((one, index): Fact => [index === 0 ? 'agent' : 'then', executorText(one)]),
-    ...chosen.missing.map(({ reason }): Fact => ['missing', reason]),
+    ...chosen.agents.map((agent, index): Row => [index === 0 ? 'agent' : 'then', formatExecutor(agent)]),
+    ...chosen.missing.map(({ reason }): Row => ['missing', reason]),
   ];
 }
 

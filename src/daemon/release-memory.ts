@@ -3,19 +3,19 @@ import { runInNewContext } from 'node:vm';
 import { every } from '../base/supervisor.ts';
 import type { Store } from '../peer/store/store.ts';
 
-const everyMs = 3_600_000;
+const intervalMs = 3_600_000;
 
 /**
- * After busy times, V8 keeps up to 100 MB that it no longer needs, and returns them only if it is told to. The store does
- * the same with some MB of the disk. Takes about a tenth of a second.
+ * Forces a full garbage collection and compacts the store. After heavy load, V8 otherwise holds up to 100 MB of unused
+ * memory, and the store a few MB of disk space. Takes about 0.1 s.
  */
-export async function releaseMemory(store: Pick<Store, 'shrink'>): Promise<void> {
+export async function releaseMemory(store: Pick<Store, 'compact'>): Promise<void> {
   setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as (how: object) => void;
-  collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-  await store.shrink();
+  const collectGarbage = runInNewContext('gc') as (options: object) => void;
+  collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+  await store.compact();
 }
 
-/** Returns a function that ends this. */
-export const returnSpareHourly = (store: Pick<Store, 'shrink'>): (() => void) =>
-  every('returning spare memory', everyMs, () => releaseMemory(store));
+/** Calls `releaseMemory` every hour. Returns a function that stops the timer. */
+export const releaseMemoryHourly = (store: Pick<Store, 'compact'>): (() => void) =>
+  every('returning spare memory', intervalMs, () => releaseMemory(store));

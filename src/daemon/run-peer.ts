@@ -1,181 +1,192 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ChosenAgents, NoneChosen } from '../agents/executors/choose.ts';
+import type { ChosenAgents, ExecutorChoiceFailure } from '../agents/executors/choose.ts';
 import { usageError } from '../base/exit.ts';
 import { DisposeStack } from '../base/files/opened.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { spawn } from '../base/supervisor.ts';
 import { checkToken, hasLogin, type TokenCheck } from '../github/api/access.ts';
-import { type Extras, noExtras } from '../peer/control/app.ts';
+import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
 import { serveControl } from '../peer/control/server.ts';
 import type { Log } from '../peer/driver.ts';
 import type { LogFormat } from '../peer/home/choices.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
-import { loadMesh, newMesh } from '../peer/home/mesh.ts';
-import { keepName, keepNewName } from '../peer/home/name.ts';
+import { createMesh, loadMesh } from '../peer/home/mesh.ts';
+import { saveName, saveNameAfterClash } from '../peer/home/name.ts';
 import { socketPath } from '../peer/home/socket.ts';
 import type { PeerService } from '../peer/service.ts';
-import { keepOwnFiles } from '../sandbox/processes/own-files.ts';
+import { snapshotInstalledFiles } from '../sandbox/processes/own-files.ts';
 import type { Check } from './checks/finding.ts';
-import { rememberSandbox } from './checks/lost-sandbox.ts';
+import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
-import { openCostBook } from './cost-book.ts';
-import { openHttp, pageLinks, tokenPlace, warnOfOpenApi } from './http-api.ts';
-import { limitLog } from './log/limit-log.ts';
-import { createLog, logLevel } from './log/log.ts';
-import { outlet } from './log/outlet.ts';
+import { openCostLedger } from './cost-book.ts';
+import { openHttp, pageLinkRoutes, tokenLocation, warnIfApiExposed } from './http-api.ts';
+import { startLogRotation } from './log/limit-log.ts';
+import { createLog, parseLogLevel } from './log/log.ts';
+import { stderrWriter } from './log/outlet.ts';
 import { logFailures, watchProblems } from './log/watch-problems.ts';
-import { firstMesh } from './mesh/first-mesh.ts';
-import { MeshKeeper } from './mesh/mesh-keeper.ts';
-import { invite, memberRoutes } from './mesh/routes.ts';
-import { desktop, ownChannel } from './notify/channels.ts';
-import { type Channels, notifyPeople } from './notify/notify-people.ts';
+import { createFirstMesh } from './mesh/first-mesh.ts';
+import { MeshFileWriter } from './mesh/mesh-keeper.ts';
+import { createInvitation, memberRoutes } from './mesh/routes.ts';
+import { createCustomChannel, createDesktopChannel } from './notify/channels.ts';
+import { type Channels, startNotifier } from './notify/notify-people.ts';
 import { updateRoutes } from './program/routes.ts';
-import { type Api, type Overview, overviewText, readyJson, readyText, usualColumns } from './ready.ts';
-import { returnSpareHourly } from './release-memory.ts';
-import { reportProgress } from './report-progress.ts';
+import { defaultColumns, type HttpApiInfo, overviewText, readyJson, readyText, type StartupOverview } from './ready.ts';
+import { releaseMemoryHourly } from './release-memory.ts';
+import { startProgressReporter } from './report-progress.ts';
 import { gitHubRoutes } from './requests/github.ts';
-import { pauseKeeper, restorePause } from './requests/pause.ts';
-import { draftRequests } from './requests/tasks.ts';
+import { createPauseSaver, restorePause } from './requests/pause.ts';
+import { createDraftBuilder } from './requests/tasks.ts';
 import type { StartFlags, StartOptions } from './start-options.ts';
 import { startService } from './start-service.ts';
-import { onSignals, stopper } from './stopping.ts';
-import { recallEndedPulls } from './watching/ended-pulls.ts';
-import { RestingPulls } from './watching/resting-pulls.ts';
+import { createShutdown, handleSignals } from './stopping.ts';
+import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
+import { IdlePullCache } from './watching/resting-pulls.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
-import { webhookPath, webhooksFor } from './watching/webhooks.ts';
+import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
 
-/** How long the text about this PC waits for GitHub. */
-const gitHubMs = 3_000;
+/** How long the startup overview waits for GitHub's token check. */
+const gitHubWaitMs = 3_000;
 
-/** The command that runs the peer. */
+/** Options and callbacks of the command that hosts the peer. */
 export interface PeerHost {
-  /** For `peer run`: connect to no other PC and watch no repository, and the host handles signals. */
+  /** True for `peer run`: the peer connects to no other PC and watches no repository, and the host handles signals. */
   readonly isAlone: boolean;
-  /** `crash` hands over the work, and lets `runPeer` throw the error. */
+  /** Called once the peer is ready. Calling `crash` hands over the work and makes `runPeer` throw the error. */
   readonly onReady: (crash: (error: unknown) => void) => void;
 }
 
-/** Runs a peer in this process until it is stopped. Returns whether it is to start again. */
+/** Runs a peer in this process until it stops. Returns whether it should restart. */
 export async function runPeer(context: ProcessContext, flags: StartFlags, host: PeerHost): Promise<boolean> {
-  const log = createLog(flags.logFormat, logLevel(context.env.LOG_LEVEL), (text) => outlet().write(secrets.hide(text)));
+  const log = createLog(flags.logFormat, parseLogLevel(context.env.LOG_LEVEL), (text) =>
+    stderrWriter().write(secrets.redact(text)),
+  );
   const home = await openHome(context.env);
-  outlet().leaveRemovedFile(home.log);
+  stderrWriter().reopenIfDeleted(home.log);
   const { isAlone } = host;
-  const again = flags.last?.again ?? '';
-  if (again !== '') log('info', 'options', { reason: `${again}, as last time; --defaults forgets them` });
+  const reusedOptions = flags.last?.reusedText ?? '';
+  if (reusedOptions !== '')
+    log('info', 'options', { reason: `${reusedOptions}, as last time; --defaults forgets them` });
   const { checks, ready } = await checkStart({ context, home, flags, isAlone, log });
   if (ready === null) {
-    const wrong = checks.filter(({ state }) => state === 'bad');
-    throw usageError(wrong.map(({ detail }) => detail).join('; '));
+    const failedChecks = checks.filter(({ state }) => state === 'bad');
+    throw usageError(failedChecks.map(({ detail }) => detail).join('; '));
   }
   logWarnings(checks, log);
   const { options, offer } = ready;
   if (flags.check === true) {
-    context.out(agentText(offer.chosen));
+    context.out(formatAgents(offer.chosen));
     return false;
   }
 
-  await using open = new DisposeStack();
-  open.defer(logFailures(log));
+  await using resources = new DisposeStack();
+  resources.defer(logFailures(log));
   let watching: RunningWatcher | null = null;
-  // Before the other peers hear of this one: the port may be taken.
-  const http = open.adopt(await openHttp(options, home, context.env), (one) => one?.close());
-  const webhooks = open.adopt(await webhooksFor(context, options, (delivery) => watching?.deliver(delivery)), (one) =>
-    one?.close(),
+  // Bind the ports before joining the mesh, because they may be in use.
+  const http = resources.adopt(await openHttp(options, home, context.env), (resource) => resource?.close());
+  const webhooks = resources.adopt(
+    await startWebhookListener(context, options, (delivery) => watching?.deliver(delivery)),
+    (resource) => resource?.close(),
   );
-  // Fetches the login before the first bids, which depend on it. `gh` takes a moment to answer.
+  // Prefetch the login: the first bids depend on it, and `gh` is slow to answer.
   await hasLogin(context.env);
-  const known = await loadMesh(home, context.env).catch((error) => {
+  const existingMesh = await loadMesh(home, context.env).catch((error) => {
     if (isAlone && error instanceof HomeError && error.code === 'not-a-member') return null;
     throw error;
   });
   const mesh =
-    known ?? (isAlone ? newMesh() : await firstMesh(context, home, options.mdns, () => keepOptions(home, flags)));
-  const keeper = new MeshKeeper(home, mesh);
-  // The address of a webhook is often a secret.
-  secrets.learnVariables({ notify: options.notify.own ?? undefined });
-  const ended = Promise.withResolvers<boolean>();
-  // It is awaited below; until then, a rejection must not end the process.
-  ended.promise.catch(() => {});
-  let crash = ended.reject;
-  const how = { ...options, ...offer, isAlone };
-  const { service, store, isFirst, rollout } = await startService(context, home, keeper, how, log, (error) =>
-    crash(error),
+    existingMesh ??
+    (isAlone ? createMesh() : await createFirstMesh(context, home, options.mdns, () => saveOptions(home, flags)));
+  const meshFile = new MeshFileWriter(home, mesh);
+  // Redact the notification target: a webhook URL often contains a token.
+  secrets.registerVariables({ notify: options.notify.own ?? undefined });
+  const stopped = Promise.withResolvers<boolean>();
+  // Prevent an unhandled rejection until the promise is awaited below.
+  stopped.promise.catch(() => {});
+  let crash = stopped.reject;
+  const serviceOptions = { ...options, ...offer, isAlone };
+  const { service, store, isFirst, rollout } = await startService(
+    context,
+    home,
+    meshFile,
+    serviceOptions,
+    log,
+    (error) => crash(error),
   );
   if (!isAlone) await restorePause(service, home, log);
-  if (!isAlone) await rememberSandbox(home, options.sandbox, offer);
-  await keepOptions(home, flags);
-  open.defer(keepNewNames(home, service));
-  await keepOwnFiles(join(home.scratch, 'program'));
-  const { stop, fail } = stopper(service, ended, log);
+  if (!isAlone) await recordSandboxState(home, options.sandbox, offer);
+  await saveOptions(home, flags);
+  resources.defer(saveNameOnRename(home, service));
+  await snapshotInstalledFiles(join(home.scratch, 'program'));
+  const { stop, fail } = createShutdown(service, stopped, log);
   if (!isAlone) crash = fail;
-  open.defer(limitLog(home.log));
-  open.defer(returnSpareHourly(store));
-  open.defer(watchProblems(service, log, ended.reject));
-  open.defer(keeper.endWhenRemoved(service, ended.reject));
+  resources.defer(startLogRotation(home.log));
+  resources.defer(releaseMemoryHourly(store));
+  resources.defer(watchProblems(service, log, stopped.reject));
+  resources.defer(meshFile.stopWhenRemoved(service, stopped.reject));
   if (!isAlone) {
-    open.defer(onSignals(context, stop, ended.reject));
-    await recallEndedPulls(service, home.pulls);
-    const resting = new RestingPulls(home.restingPulls);
-    watching = open.adopt(startWatching(context, service, offer.catalogue, log, resting), (one) => one.close());
-    open.defer(reportProgress(context, service, watching.freeAt));
-    open.defer(await notifyPeople(service, { path: home.told, channels: channelsFor(options, context), log }));
+    resources.defer(handleSignals(context, stop, stopped.reject));
+    await importLegacyEndedPulls(service, home.pulls);
+    const idlePulls = new IdlePullCache(home.idlePulls);
+    watching = resources.adopt(startWatching(context, service, offer.catalogue, log, idlePulls), (resource) =>
+      resource.close(),
+    );
+    resources.defer(startProgressReporter(context, service, watching.freeAt));
+    resources.defer(await startNotifier(service, { path: home.told, channels: createChannels(options, context), log }));
   }
-  const book = open.use(await openCostBook(service, { path: home.costs, log }));
-  if (rollout !== null) open.defer(rollout.begin(service, () => stop(true)));
-  const extend: Extras['extend'] = (app) => {
+  const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
+  if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
+  const extend: ControlAppDeps['extend'] = (app) => {
     gitHubRoutes(context.env)(app);
-    if (!isAlone) memberRoutes(service, keeper, rollout)(app);
+    if (!isAlone) memberRoutes(service, meshFile, rollout)(app);
     if (rollout !== null) updateRoutes(service, rollout)(app);
-    pageLinks(http)(app);
+    pageLinkRoutes(http)(app);
   };
-  const keepPause = pauseKeeper(home, log);
-  const extras = { log, costs: book.rows, extend, draft: draftRequests(context, service) };
+  const savePause = createPauseSaver(home, log);
+  const extras = { log, costs: costLedger.rows, extend, draft: createDraftBuilder(context, service) };
   const control = await serveControl(service, socketPath(home), stop, {
-    ...noExtras,
+    ...stubControlDeps,
     ...extras,
-    ...(watching && { watching, keepPause }),
+    ...(watching && { watching, persistPause: savePause }),
   });
-  open.defer(() => control.close());
+  resources.defer(() => control.close());
   http?.serve(control.fetch);
-  const api = http && { url: http.url, tokenIn: tokenPlace(home, context.env) };
-  sayReady(context, service, options.logFormat, api);
-  if (http !== null) warnOfOpenApi(http.url, log);
+  const api = http && { url: http.url, tokenIn: tokenLocation(home, context.env) };
+  printReady(context, service, options.logFormat, api);
+  if (http !== null) warnIfApiExposed(http.url, log);
   if (webhooks !== null) log('info', 'webhook', { reason: `listening on ${webhooks.url}${webhookPath}` });
   host.onReady(crash);
-  // A join code must not end up in a log file.
-  const joinCode = known === null && !isAlone && context.isTerminal ? invite(service) : null;
+  // Create a join code only for a terminal, so it never ends up in a log file.
+  const joinCode = existingMesh === null && !isAlone && context.isTerminal ? createInvitation(service) : null;
   const github = checkToken(context.env);
   const overview = { agents: offer.chosen, github, api, first: isFirst ? { joinCode } : null };
-  if (options.logFormat === 'json') spawn('checking the login', async () => warnOfLogin(await github, log));
+  if (options.logFormat === 'json') spawn('checking the login', async () => warnIfNoLogin(await github, log));
   else spawn('printing the overview', () => printOverview(context, overview, log));
-  const startsAgain = await ended.promise;
-  await open[Symbol.asyncDispose]();
+  const shouldRestart = await stopped.promise;
+  await resources[Symbol.asyncDispose]();
   log('info', 'stopped', { peer: service.self });
-  return startsAgain;
+  return shouldRestart;
 }
 
-/** A collection of specialists can have hundreds of warnings. */
+/** Logs the first few warnings of each check. A large set of specialists can produce hundreds. */
 function logWarnings(checks: readonly Check[], log: Log): void {
-  for (const [name, event] of Object.entries(told)) {
+  for (const [name, event] of Object.entries(warningEventByCheck)) {
     const warnings = checks.filter((check) => check.name === name && check.state === 'warning');
-    for (const { detail } of warnings.slice(0, mostWarnings)) log('warn', event, { reason: detail });
-    const rest = warnings.length - mostWarnings;
-    if (rest > 0) log('warn', event, { reason: `${rest} more warnings: \`peer doctor\` lists them` });
+    for (const { detail } of warnings.slice(0, maxWarningsPerCheck)) log('warn', event, { reason: detail });
+    const omittedCount = warnings.length - maxWarningsPerCheck;
+    if (omittedCount > 0) log('warn', event, { reason: `${omittedCount} more warnings: \`peer doctor\` lists them` });
   }
 }
 
-/** Of each kind. */
-const mostWarnings = 3;
+const maxWarningsPerCheck = 3;
 
 /**
- * The checks whose warnings the log contains, and what it calls them. What a person may just have mistyped comes first.
- * The overview below `ready` has the others.
+ * Maps the checks whose warnings are logged to their log event. Likely typos come first. The startup overview covers
+ * the other checks.
  */
-const told: Readonly<Record<string, string>> = {
+const warningEventByCheck: Readonly<Record<string, string>> = {
   specialists: 'specialties',
   'config.json': 'config',
   sandbox: 'no-sandbox',
@@ -183,56 +194,59 @@ const told: Readonly<Record<string, string>> = {
   GitHub: 'github',
 };
 
-function agentText(chosen: ChosenAgents | NoneChosen): string {
+function formatAgents(chosen: ChosenAgents | ExecutorChoiceFailure): string {
   if ('reason' in chosen) return `this PC takes no work: ${chosen.reason}`;
   const names = chosen.agents.map(({ executor }) => executor.name).join(', then ');
   return [`agent: ${names}`, ...chosen.missing.map(({ reason }) => `missing: ${reason}`)].join('\n');
 }
 
-/** For the next start. One that fails beside a running peer must change nothing for that one. */
-async function keepOptions(home: Home, { name, last }: StartFlags): Promise<void> {
-  if (name !== undefined) await keepName(home, name);
-  await last?.keep();
+/**
+ * Saves the options for the next start. Call it late: a start that fails because another peer is running must not
+ * change that peer's options.
+ */
+async function saveOptions(home: Home, { name, last }: StartFlags): Promise<void> {
+  if (name !== undefined) await saveName(home, name);
+  await last?.save();
 }
 
-/** Returns a function that ends this. */
-const keepNewNames = (home: Home, service: PeerService): (() => void) =>
+/** Saves the new name whenever a name clash renames this PC. Returns a function that unsubscribes. */
+const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
   // If saving fails, the next start resolves the clash again.
-  service.subscribe((event) => (event.type === 'renamed' ? keepNewName(home, event.name) : null));
+  service.subscribe((event) => (event.type === 'renamed' ? saveNameAfterClash(home, event.name) : null));
 
-const channelsFor = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({
-  desktop: notify.desktop ? desktop(env) : null,
-  own: notify.own === null ? null : ownChannel(notify.own, env),
+const createChannels = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({
+  desktop: notify.desktop ? createDesktopChannel(env) : null,
+  own: notify.own === null ? null : createCustomChannel(notify.own, env),
 });
 
-/** Without a login, this PC declines every task on GitHub. */
-function warnOfLogin(token: TokenCheck, log: Log): void {
+/** Warns if there is no valid GitHub login, because this PC then declines every GitHub task. */
+function warnIfNoLogin(token: TokenCheck, log: Log): void {
   if (token.type === 'valid') return;
-  const why = token.type === 'none' ? 'no login' : token.error.message;
-  const fix = 'set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
+  const cause = token.type === 'none' ? 'no login' : token.error.message;
+  const hint = 'set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
   log('warn', 'github', {
-    reason: `this PC cannot open pull requests on GitHub: ${why}${token.type === 'none' ? `: ${fix}` : ''}`,
+    reason: `this PC cannot open pull requests on GitHub: ${cause}${token.type === 'none' ? `: ${hint}` : ''}`,
   });
 }
 
-/** Printed at every LOG_LEVEL, because programs wait for this line. */
-function sayReady(context: ProcessContext, service: PeerService, format: LogFormat, api: Api | null): void {
+/** Prints the ready line regardless of LOG_LEVEL, because scripts wait for it. */
+function printReady(context: ProcessContext, service: PeerService, format: LogFormat, api: HttpApiInfo | null): void {
   if (format === 'json') return context.err(JSON.stringify(readyJson(service, api)));
   context.err(readyText(service));
 }
 
-/** Prints below the `ready` line what this PC can do. If GitHub is slow, its answer follows in the log. */
+/** Prints the startup overview below the ready line. If GitHub is slow, a login problem is logged later instead. */
 async function printOverview(
   context: ProcessContext,
-  { github, ...overview }: Omit<Overview, 'github'> & { readonly github: Promise<TokenCheck> },
+  { github, ...overview }: Omit<StartupOverview, 'github'> & { readonly github: Promise<TokenCheck> },
   log: Log,
 ): Promise<void> {
-  const soon = await Promise.race([github, delay(gitHubMs, null, { ref: false })]);
-  // Some terminals do not tell their width.
-  const columns = context.screenColumns ?? (context.isTerminal ? usualColumns : null);
-  const text = overviewText({ ...overview, github: soon }, columns);
-  // The join code is a secret that the person needs now.
-  if (overview.first?.joinCode) outlet().line(text);
+  const earlyTokenCheck = await Promise.race([github, delay(gitHubWaitMs, null, { ref: false })]);
+  // Some terminals do not report their width.
+  const columns = context.screenColumns ?? (context.isTerminal ? defaultColumns : null);
+  const text = overviewText({ ...overview, github: earlyTokenCheck }, columns);
+  // Bypass redaction: the join code is a secret, but the user needs to see it.
+  if (overview.first?.joinCode) stderrWriter().writeLine(text);
   else context.err(text);
-  if (soon === null) warnOfLogin(await github, log);
+  if (earlyTokenCheck === null) warnIfNoLogin(await github, log);
 }

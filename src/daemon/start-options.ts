@@ -1,18 +1,18 @@
-import { durationMs } from '../base/duration.ts';
+import { parseDurationMs } from '../base/duration.ts';
 import { usageError } from '../base/exit.ts';
-import { type HttpAddress, httpAddress, toMultiaddr } from '../peer/home/address.ts';
+import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../peer/home/address.ts';
 import type { ExecutorSetting, LogFormat, SandboxModes } from '../peer/home/choices.ts';
 import type { Config } from '../peer/home/config.ts';
 import { defaultName } from '../peer/home/name.ts';
 import { defaultVerify } from '../project/settings.ts';
-import { usualTasks } from '../sandbox/limits/limits.ts';
+import { defaultMaxTasks } from '../sandbox/limits/limits.ts';
 
 /** The flags of `peer start`. */
 export interface StartFlags {
   readonly name?: string;
   readonly specialties?: readonly string[];
   readonly capacity?: number;
-  /** In the order in which they are used. */
+  /** In order of preference. */
   readonly executor?: readonly ExecutorSetting[];
   readonly command?: string;
   readonly dailyBudgetUsd?: number;
@@ -20,7 +20,7 @@ export interface StartFlags {
   readonly sandbox?: (typeof SandboxModes)[number];
   readonly listen?: readonly string[];
   readonly peer?: readonly string[];
-  /** Null: none, whatever config.json says. */
+  /** Null disables the API, overriding config.json. */
   readonly http?: HttpAddress | null;
   readonly webhook?: HttpAddress | null;
   /** False with --no-mdns, else true. */
@@ -31,50 +31,51 @@ export interface StartFlags {
   readonly notify: boolean;
   readonly logFormat: LogFormat;
   readonly check?: boolean;
-  /** Absent if options are not kept from one start to the next. */
+  /** Absent if options are not saved between starts. */
   readonly last?: LastOptions;
 }
 
 export interface LastOptions {
-  /** The options of the last start that apply again, as a person would type them. Empty if there are none. */
-  readonly again: string;
-  /** Keeps the options of this start for the next one. */
-  readonly keep: () => Promise<void>;
+  /** The options that are reused from the previous start, as command-line text. Empty if there are none. */
+  readonly reusedText: string;
+  /** Saves this start's options for the next start. */
+  readonly save: () => Promise<void>;
 }
 
-const defaultCheckpointMs = 60_000;
+const defaultCheckpointIntervalMs = 60_000;
 const gib = 1024 ** 3;
 
 export const mayRunCommand = (executors: readonly string[]): boolean =>
   executors.some((name) => ['command', 'acp', 'auto'].includes(name));
 
-/** What a peer starts with. */
-export type StartOptions = ReturnType<typeof startOptions>;
+/** The resolved options that a peer starts with. */
+export type StartOptions = ReturnType<typeof resolveStartOptions>;
 
-/** Flags win over config.json, which wins over the defaults. */
-export function startOptions(flags: StartFlags, config: Config, keptName: string | null = null) {
+/** Resolves the options. Flags override config.json, which overrides the defaults. */
+export function resolveStartOptions(flags: StartFlags, config: Config, savedName: string | null = null) {
   const executors = [...new Set(flags.executor ?? config.executors ?? [config.executor ?? 'auto'])];
   const command = flags.command ?? config.command ?? null;
-  const [byCommand, another] = executors.filter((name) => name === 'command' || name === 'acp');
-  if (another !== undefined) throw usageError('command and acp cannot both use the one --command: omit one of the two');
-  if (byCommand !== undefined && command === null) {
-    throw usageError(`--executor ${byCommand} needs --command CMD, the command line that runs your agent`);
+  const [commandExecutor, secondCommandExecutor] = executors.filter((name) => name === 'command' || name === 'acp');
+  if (secondCommandExecutor !== undefined)
+    throw usageError('command and acp cannot both use the one --command: omit one of the two');
+  if (commandExecutor !== undefined && command === null) {
+    throw usageError(`--executor ${commandExecutor} needs --command CMD, the command line that runs your agent`);
   }
   if (flags.command !== undefined && !mayRunCommand(executors)) {
-    const who = flags.executor === undefined ? 'config.json asks' : 'you ask';
+    const subject = flags.executor === undefined ? 'config.json asks' : 'you ask';
     throw usageError(
-      `--command needs the command executor, but ${who} for ${executors.join(', ')}: omit one of the two`,
+      `--command needs the command executor, but ${subject} for ${executors.join(', ')}: omit one of the two`,
     );
   }
-  const { memoryGiB = null, processes = usualTasks, freeDiskGiB = 0 } = config.agentLimits ?? {};
+  const { memoryGiB = null, processes = defaultMaxTasks, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
-    name: flags.name ?? config.name ?? keptName ?? defaultName(),
+    name: flags.name ?? config.name ?? savedName ?? defaultName(),
     specialties: flags.specialties ?? config.specialties ?? ['general'],
     capacity: flags.capacity ?? config.capacity ?? 1,
-    /** In the order in which they are used. */
+    /** In order of preference. */
     executors,
     command,
-    /** Reviews the work of the others. */
+    /** The executor that reviews the other executors' work. */
     reviewer: config.review ?? null,
     budgets: {
       dailyUsd: flags.dailyBudgetUsd ?? config.dailyBudgetUsd ?? null,
@@ -84,7 +85,8 @@ export function startOptions(flags: StartFlags, config: Config, keptName: string
     personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? 0,
     modelPrices: config.modelPrices ?? {},
-    checkpointEveryMs: flags.checkpointEvery ?? durationMs(config.checkpointEvery ?? '') ?? defaultCheckpointMs,
+    checkpointEveryMs:
+      flags.checkpointEvery ?? parseDurationMs(config.checkpointEvery ?? '') ?? defaultCheckpointIntervalMs,
     verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? defaultVerify.maxFixes },
     signOff: config.signOff ?? {},
     setup: { commands: config.setup ?? {}, lend: config.lend ?? {} },
@@ -93,23 +95,23 @@ export function startOptions(flags: StartFlags, config: Config, keptName: string
     allowPaths: config.allowPaths ?? [],
     passEnv: config.passEnv ?? [],
     limits: { tasks: processes, memoryBytes: memoryGiB === null ? null : Math.round(memoryGiB * gib) },
-    /** What agents must leave free on the disk. */
+    /** Disk space that agents must leave free. */
     keptFreeBytes: freeDiskGiB * gib,
-    /** Null: every interface, on port 4001 or the next free one. */
+    /** Null means every interface, on port 4001 or the next free port. */
     listen: (flags.listen ?? config.listen)?.map(toMultiaddr) ?? null,
     peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
     mdns: flags.mdns && (config.mdns ?? true),
-    /** Whether another PC may change the program here. */
+    /** Whether other PCs may roll out updates to this PC. */
     takeUpdates: config.takeUpdates ?? true,
     keepAwake: flags.keepAwake && (config.keepAwake ?? true),
     notify: {
       desktop: flags.notify && (config.desktopNotifications ?? true),
-      /** A command line or an address. */
+      /** The user's notification command or webhook URL. */
       own: flags.notify ? (config.notify ?? null) : null,
     },
-    /** Null: there is no HTTP API, and GitHub's webhooks are not received. */
-    http: flags.http === undefined ? httpAddress(config.http ?? '') : flags.http,
-    webhook: flags.webhook === undefined ? httpAddress(config.webhook ?? '') : flags.webhook,
+    /** Null disables the HTTP API and the webhook listener, respectively. */
+    http: flags.http === undefined ? parseHttpAddress(config.http ?? '') : flags.http,
+    webhook: flags.webhook === undefined ? parseHttpAddress(config.webhook ?? '') : flags.webhook,
     logFormat: flags.logFormat,
   };
 }

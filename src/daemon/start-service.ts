@@ -1,17 +1,17 @@
 import { Runner } from '../agents/attempt/runner.ts';
-import { createForgeFor } from '../agents/forge/select.ts';
+import { createForgeResolver } from '../agents/forge/select.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { removeFolder } from '../git/folders.ts';
-import { keepTracesIn } from '../git/remote-failure.ts';
+import { setTraceFolder } from '../git/remote-failure.ts';
 import { freeBytesOf } from '../git/space.ts';
 import { gitHubSettings } from '../github/api/settings.ts';
-import { loginTrouble } from '../github/logins/login.ts';
+import { findLoginProblem } from '../github/logins/login.ts';
 import { CheckpointFolder } from '../peer/checkpoints/folder.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
 import type { Identity } from '../peer/home/identity.ts';
-import { firstKeyOf, keysOf, marksOf } from '../peer/home/mesh.ts';
+import { allKeysOf, commitSecretOf, firstKeyOf } from '../peer/home/mesh.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
 import type { Network } from '../peer/network/network.ts';
 import { soloNetwork } from '../peer/network/solo.ts';
@@ -19,44 +19,44 @@ import type { PeerService } from '../peer/service.ts';
 import { startPeer } from '../peer/start.ts';
 import type { Store } from '../peer/store/store.ts';
 import { hostIdSchema } from '../protocol/values/ids.ts';
-import { keepPipesIn } from '../sandbox/processes/supervised.ts';
+import { setPipesFolder } from '../sandbox/processes/supervised.ts';
 import { keepAwakeForWork } from './awake.ts';
-import type { MeshKeeper } from './mesh/mesh-keeper.ts';
-import { announced, type Offer } from './offer.ts';
-import { openSelf } from './open-self.ts';
+import type { MeshFileWriter } from './mesh/mesh-keeper.ts';
+import { type Offer, toAdvertisedAgents } from './offer.ts';
+import { openPeerState } from './open-self.ts';
 import { cliPath } from './program/own-program.ts';
 import { Rollout } from './program/rollout.ts';
 import type { StartOptions } from './start-options.ts';
 
-interface Started {
+interface StartedService {
   readonly service: PeerService;
   readonly store: Store;
   readonly isFirst: boolean;
   readonly rollout: Rollout | null;
 }
 
-/** Opens the state folder and starts the peer. `network` connects it to the others. */
+/** Opens the state folder, and starts the peer service with its network, agents and rollout. */
 export async function startService(
   { env, version }: ProcessContext,
   home: Home,
-  keeper: MeshKeeper,
+  meshFile: MeshFileWriter,
   options: StartOptions & Offer & { readonly isAlone: boolean },
   log: Log,
   onFatal: (error: unknown) => void,
-): Promise<Started> {
-  const { identity, store, restored } = await openSelf(home, log);
-  secrets.learn('the key of this peer', identity.privateKey.raw.subarray(0, 32));
-  // The store is locked by now, so no other peer uses this folder.
+): Promise<StartedService> {
+  const { identity, store, restored } = await openPeerState(home, log);
+  secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
+  // Safe to delete: the store is now locked, so no other peer uses this folder.
   await removeFolder(home.scratch);
-  keepTracesIn(home.scratch);
-  keepPipesIn(home.scratch);
+  setTraceFolder(home.scratch);
+  setPipesFolder(home.scratch);
   const host = hostIdSchema.parse(identity.peer);
   const { chosen } = options;
-  const { mesh } = keeper;
-  const network = options.isAlone ? soloNetwork(identity.peer) : networkFor(identity, mesh, options, log);
-  // Sources are not replaced by packages.
-  const takesPrograms = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
-  const rollout = takesPrograms ? new Rollout({ home, identity, network, log }) : null;
+  const { mesh } = meshFile;
+  const network = options.isAlone ? soloNetwork(identity.peer) : createNetwork(identity, mesh, options, log);
+  // A peer that runs from source accepts no package updates.
+  const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
+  const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
   const service = await startPeer({
     identity,
     mesh: {
@@ -64,7 +64,7 @@ export async function startService(
       firstKey: firstKeyOf(mesh),
       state: { key: { key: mesh.key, change: mesh.change ?? null }, members: mesh.members ?? [] },
     },
-    keepMesh: (state) => keeper.keep(state),
+    saveMesh: (state) => meshFile.save(state),
     role: 'peer',
     name: options.name,
     specialties: options.specialties,
@@ -73,10 +73,10 @@ export async function startService(
     budgets: options.budgets,
     version,
     host,
-    executor: await announced(chosen),
+    executor: await toAdvertisedAgents(chosen),
     sandbox: options.sandboxes.name,
     startProblems: options.problems,
-    noGitHub: () => loginTrouble(gitHubSettings(env).login),
+    noGitHub: () => findLoginProblem(gitHubSettings(env).login),
     network,
     ...(rollout && { programs: rollout }),
     store,
@@ -86,10 +86,10 @@ export async function startService(
         home: home.folder,
         host,
         executor: 'reason' in chosen ? chosen : chosen.agents[0].executor,
-        next: 'reason' in chosen ? [] : chosen.agents.slice(1).map(({ executor }) => executor),
+        extraExecutors: 'reason' in chosen ? [] : chosen.agents.slice(1).map(({ executor }) => executor),
         reviewer: options.reviewing,
         askForReview,
-        forgeFor: createForgeFor(env, home.scratch),
+        forgeFor: createForgeResolver(env, home.scratch),
         files,
         specialists: options.catalogue,
         model: options.model,
@@ -101,14 +101,14 @@ export async function startService(
         signOff: options.signOff,
         setup: options.setup,
         fateOf,
-        mesh: marksOf(mesh),
+        mesh: commitSecretOf(mesh),
       }),
     checkpoints: new CheckpointFolder(home.folder),
     log,
     onFatal,
   });
   if (options.keepAwake) keepAwakeForWork(service, log);
-  // In text format, the overview below the `ready` line says this.
+  // In text format, log these at debug level: the startup overview already shows them.
   const isJson = options.logFormat === 'json';
   if ('reason' in chosen)
     log(isJson ? 'warn' : 'debug', 'no-executor', { reason: `this PC takes no work: ${chosen.reason}` });
@@ -120,15 +120,20 @@ export async function startService(
   return { service, store, isFirst: restored.incarnation === 1, rollout };
 }
 
-const networkFor = ({ privateKey }: Identity, mesh: MeshKeeper['mesh'], options: StartOptions, log: Log): Network =>
+const createNetwork = (
+  { privateKey }: Identity,
+  mesh: MeshFileWriter['mesh'],
+  options: StartOptions,
+  log: Log,
+): Network =>
   createLibp2pNetwork({
     privateKey,
     meshKey: mesh.key,
-    formerKeys: keysOf(mesh).slice(1),
+    formerKeys: allKeysOf(mesh).slice(1),
     firstKey: firstKeyOf(mesh),
     names: { peer: options.name, mesh: mesh.name },
     ...(options.listen && { listen: options.listen }),
     dial: [...options.peers, ...mesh.addresses],
     mdns: options.mdns,
-    log: ({ event, ...facts }) => log(event === 'multicast-failed' ? 'warn' : 'debug', event, facts),
+    log: ({ event, ...fields }) => log(event === 'multicast-failed' ? 'warn' : 'debug', event, fields),
   });

@@ -1,39 +1,49 @@
 import { CliError, ExitCodes, messageOf } from '../base/exit.ts';
 import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
-import { leftText } from '../facts/task-text.ts';
+import { remainingTasksText } from '../facts/task-text.ts';
 import { statusJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
 
-/** Handing over may take 8 s. After this, the process ends even if something hangs. */
-const stopMs = 9_500;
+/** The handover can take 8 s. After this timeout, the process exits even if something hangs. */
+const shutdownTimeoutMs = 9_500;
 
-interface Stopper {
-  /** The peer starts again unless some call wants it to stop for good. Otherwise, further calls have no effect. */
-  readonly stop: (again?: boolean) => void;
-  /** After a fatal error. `ended` then rejects with it, unless a person has stopped the peer. */
+interface ShutdownControls {
+  /**
+   * Begins the shutdown. The peer restarts only if every call asks for a restart. Repeated calls have no other effect.
+   */
+  readonly stop: (restart?: boolean) => void;
+  /** Shuts down after a fatal error. `stopped` then rejects with the error, unless the user has stopped the peer. */
   readonly fail: (error: unknown) => void;
 }
 
-/** Hands over running work and stops the peer. `ended` says whether it is to start again. */
-export function stopper(service: PeerService, ended: PromiseWithResolvers<boolean>, log: Log): Stopper {
-  let [isStopping, startsAgain] = [false, true];
+/**
+ * Creates the functions that hand over running work and stop the peer. `stopped` resolves to whether the peer should
+ * restart.
+ */
+export function createShutdown(
+  service: PeerService,
+  stopped: PromiseWithResolvers<boolean>,
+  log: Log,
+): ShutdownControls {
+  let [isStopping, shouldRestart] = [false, true];
   const errors: unknown[] = [];
-  const end = (): void => (startsAgain && errors.length > 0 ? ended.reject(errors[0]) : ended.resolve(startsAgain));
-  const stop = (again = false): void => {
-    startsAgain &&= again;
+  const settle = (): void =>
+    shouldRestart && errors.length > 0 ? stopped.reject(errors[0]) : stopped.resolve(shouldRestart);
+  const stop = (restart = false): void => {
+    shouldRestart &&= restart;
     if (isStopping) return;
     isStopping = true;
-    const left = again ? null : leftText(statusJson(service));
-    log('info', 'stopping', left === null ? {} : { reason: left });
-    const late = 'some work could not be handed over in time; other peers will notice and continue it';
+    const remainingWorkText = restart ? null : remainingTasksText(statusJson(service));
+    log('info', 'stopping', remainingWorkText === null ? {} : { reason: remainingWorkText });
+    const timeoutMessage = 'some work could not be handed over in time; other peers will notice and continue it';
     setTimeout(() => {
-      if (!startsAgain) return ended.reject(new CliError(ExitCodes.failed, late));
-      log('warn', 'stopping', { reason: late });
-      end();
-    }, stopMs).unref();
-    service.stop().then(end, (error: unknown) => {
-      ended.reject(startsAgain ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
+      if (!shouldRestart) return stopped.reject(new CliError(ExitCodes.failed, timeoutMessage));
+      log('warn', 'stopping', { reason: timeoutMessage });
+      settle();
+    }, shutdownTimeoutMs).unref();
+    service.stop().then(settle, (error: unknown) => {
+      stopped.reject(shouldRestart ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
     });
   };
   const fail = (error: unknown): void => {
@@ -45,19 +55,23 @@ export function stopper(service: PeerService, ended: PromiseWithResolvers<boolea
 }
 
 /**
- * The first signal hands over running work, and the second ends the peer at once. A closing terminal may send SIGHUP
- * several times, so SIGHUP never counts as the second. Without a terminal, as after `nohup`, SIGHUP is ignored. Returns
- * a function that ends this.
+ * Installs signal handlers, and returns a function that removes them. The first signal hands over running work, and the
+ * second exits immediately. SIGHUP never counts as the second, because a closing terminal may send it several times.
+ * Without a terminal, as with `nohup`, SIGHUP is ignored.
  */
-export function onSignals(context: ProcessContext, stop: () => void, end: (error: CliError) => void): () => void {
+export function handleSignals(
+  context: ProcessContext,
+  stop: () => void,
+  forceExit: (error: CliError) => void,
+): () => void {
   const hasTerminal = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
   const onHangUp = (): void => (hasTerminal ? stop() : undefined);
-  let count = 0;
+  let signalCount = 0;
   const onSignal = (signal: NodeJS.Signals): void => {
-    // At a shutdown, the system sends one, and the watchdog passes on its own.
-    if (count > 0 && signal === 'SIGTERM' && watchdogOf(context.env) !== null) return;
-    count += 1;
-    if (count > 1) return end(new CliError(ExitCodes.failed, 'stopped without handing over'));
+    // Ignore a duplicate: at system shutdown, SIGTERM arrives both directly and forwarded by the watchdog.
+    if (signalCount > 0 && signal === 'SIGTERM' && watchdogOf(context.env) !== null) return;
+    signalCount += 1;
+    if (signalCount > 1) return forceExit(new CliError(ExitCodes.failed, 'stopped without handing over'));
     if (context.isTerminal) context.err('saving running work; press Ctrl-C again to stop at once');
     stop();
   };

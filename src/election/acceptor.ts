@@ -2,22 +2,23 @@ import {
   type Ballot,
   compareBallots,
   compareVersions,
+  isSameBallot,
+  isSameOwner,
+  isSameVersion,
   type Owner,
   ownerOf,
-  sameBallot,
-  sameOwner,
-  sameVersion,
 } from '../protocol/ballot.ts';
-import type { Accepted, MessageOf } from '../protocol/messages.ts';
+import type { AcceptedValue, MessageOf } from '../protocol/messages.ts';
 import { type MonoMs, monoMs } from '../protocol/values/ids.ts';
 
 /**
- * An elector's state for one task. `promised` and `accepted` are on disk before any reply is sent. The lease runs on
- * this peer's monotonic clock and starts again after a restart (A4).
+ * An elector's Paxos acceptor state for one task. `promised` and `accepted` are persisted before any reply is sent. The
+ * lease uses this peer's monotonic clock, and starts over after a restart. Rule numbers such as A4 refer to
+ * docs/protocol.md.
  */
 export interface AcceptorState {
   readonly promised: Ballot | null;
-  readonly accepted: Accepted | null;
+  readonly accepted: AcceptedValue | null;
   readonly lease: Lease | null;
 }
 
@@ -35,10 +36,11 @@ export interface AcceptorStep {
   readonly durable: boolean;
 }
 
-export const newAcceptor: AcceptorState = { promised: null, accepted: null, lease: null };
+export const initialAcceptorState: AcceptorState = { promised: null, accepted: null, lease: null };
 
 /**
- * A4: after a restart, an accepted lease counts as live for a full D_A, since nobody knows how much of it had passed.
+ * Restores an acceptor after a restart (A4). An accepted lease counts as live for the full `electorLeaseMs` (D_A),
+ * because the elapsed time is unknown.
  */
 export function restartAcceptor(
   stored: Pick<AcceptorState, 'promised' | 'accepted'>,
@@ -50,29 +52,48 @@ export function restartAcceptor(
   return { promised, accepted, lease };
 }
 
-/** The lease that this elector has accepted, or null once it has expired. */
+/** Returns the accepted lease, or null if it has expired. */
 export function liveLease(state: AcceptorState, now: MonoMs): Lease | null {
   return state.lease !== null && now < state.lease.until ? state.lease : null;
 }
 
-/** A1. While a lease is live, other peers get no promise, so they cannot disturb a healthy leader. */
+/**
+ * Handles `prepare` (A1). While a lease is live, other peers get no promise, so they cannot disrupt a healthy leader.
+ */
 export function onPrepare(state: AcceptorState, message: MessageOf<'prepare'>, now: MonoMs): AcceptorStep {
   const { task, generation, ballot } = message;
   const holder = liveHolder(state, now);
-  if (holder !== null && !sameOwner(holder, ballot)) {
-    return refuse(state, { type: 'prepare-reject', task, generation, ballot, holder, promised: state.promised });
+  if (holder !== null && !isSameOwner(holder, ballot)) {
+    return replyUnchanged(state, {
+      type: 'prepare-reject',
+      task,
+      generation,
+      ballot,
+      holder,
+      promised: state.promised,
+    });
   }
   if (state.promised !== null && compareBallots(ballot, state.promised) < 0) {
-    return refuse(state, { type: 'prepare-reject', task, generation, ballot, holder: null, promised: state.promised });
+    return replyUnchanged(state, {
+      type: 'prepare-reject',
+      task,
+      generation,
+      ballot,
+      holder: null,
+      promised: state.promised,
+    });
   }
   return {
     state: { ...state, promised: ballot },
     reply: { type: 'promise', task, generation, ballot, accepted: state.accepted, lease: holder },
-    durable: state.promised === null || !sameBallot(ballot, state.promised),
+    durable: state.promised === null || !isSameBallot(ballot, state.promised),
   };
 }
 
-/** A2. Only a new version starts the lease again. A repeated one is acknowledged but does not extend the lease. */
+/**
+ * Handles `accept` (A2). Only a new version restarts the lease. A duplicate is acknowledged but does not extend the
+ * lease.
+ */
 export function onAccept(
   state: AcceptorState,
   message: MessageOf<'accept'>,
@@ -81,23 +102,23 @@ export function onAccept(
 ): AcceptorStep {
   const { task, generation, version, valueVersion } = message;
   const { ballot } = version;
-  if (state.accepted !== null && sameVersion(version, state.accepted.version)) {
-    return refuse(state, { type: 'accepted', task, generation, version });
+  if (state.accepted !== null && isSameVersion(version, state.accepted.version)) {
+    return replyUnchanged(state, { type: 'accepted', task, generation, version });
   }
   const reject = (reason: MessageOf<'accept-reject'>['reason']): AcceptorStep =>
-    refuse(state, { type: 'accept-reject', task, generation, version, reason, promised: state.promised });
+    replyUnchanged(state, { type: 'accept-reject', task, generation, version, reason, promised: state.promised });
 
   if (state.promised !== null && compareBallots(ballot, state.promised) < 0) return reject('promised');
   const holder = liveHolder(state, now);
-  if (holder !== null && !sameOwner(holder, ballot)) return reject('held');
+  if (holder !== null && !isSameOwner(holder, ballot)) return reject('held');
   if (state.accepted !== null && compareVersions(version, state.accepted.version) < 0) return reject('old');
   const value = message.value ?? valueAt(state, valueVersion);
   if (value === null) return reject('need-value');
-  // After a restart, a lease counts as live again (A4), so a renewal adds nothing to what is on disk.
+  // A renewal needs no disk write, because a restart restores the lease in full anyway (A4).
   const isRenewal =
     state.accepted !== null &&
-    sameBallot(state.accepted.version.ballot, ballot) &&
-    sameVersion(state.accepted.valueVersion, valueVersion);
+    isSameBallot(state.accepted.version.ballot, ballot) &&
+    isSameVersion(state.accepted.valueVersion, valueVersion);
 
   return {
     state: {
@@ -110,10 +131,10 @@ export function onAccept(
   };
 }
 
-/** A3. Clears the lease if it has the same owner and not a higher ballot. The value is kept. */
+/** Handles `release` (A3). Clears the lease if it has the same owner and its ballot is not higher. Keeps the value. */
 export function onRelease(state: AcceptorState, ballot: Ballot): AcceptorState {
   const { lease } = state;
-  if (lease === null || !sameOwner(lease.ballot, ballot) || compareBallots(lease.ballot, ballot) > 0) return state;
+  if (lease === null || !isSameOwner(lease.ballot, ballot) || compareBallots(lease.ballot, ballot) > 0) return state;
   return { ...state, lease: null };
 }
 
@@ -122,7 +143,10 @@ const liveHolder = (state: AcceptorState, now: MonoMs): Owner | null => {
   return lease && ownerOf(lease.ballot);
 };
 
-const valueAt = ({ accepted }: AcceptorState, valueVersion: Accepted['valueVersion']): Accepted['value'] | null =>
-  accepted !== null && sameVersion(accepted.valueVersion, valueVersion) ? accepted.value : null;
+const valueAt = (
+  { accepted }: AcceptorState,
+  valueVersion: AcceptedValue['valueVersion'],
+): AcceptedValue['value'] | null =>
+  accepted !== null && isSameVersion(accepted.valueVersion, valueVersion) ? accepted.value : null;
 
-const refuse = (state: AcceptorState, reply: AcceptorReply): AcceptorStep => ({ state, reply, durable: false });
+const replyUnchanged = (state: AcceptorState, reply: AcceptorReply): AcceptorStep => ({ state, reply, durable: false });

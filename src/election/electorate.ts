@@ -1,8 +1,11 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { byText, type PeerId } from '../protocol/values/ids.ts';
+import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 
-/** 5 electors survive two losses, 3 survive one. 4 would also survive only one. */
+/**
+ * Returns the number of electors for a mesh size. Five tolerate two failures and three tolerate one. Four would also
+ * tolerate only one.
+ */
 export const electorateSize = (livePeers: number): number => (livePeers >= 5 ? 5 : Math.min(livePeers, 3));
 
 /**
@@ -12,28 +15,32 @@ export const electorateSize = (livePeers: number): number => (livePeers >= 5 ? 5
 export function rankByHash(peers: readonly PeerId[], nonce: string): readonly PeerId[] {
   return peers
     .map((peer) => ({ peer, hash: hashOf(nonce, peer) }))
-    .sort((a, b) => byText(b.hash, a.hash) || byText(a.peer, b.peer))
+    .sort((a, b) => compareStrings(b.hash, a.hash) || compareStrings(a.peer, b.peer))
     .map(({ peer }) => peer);
 }
 
-/** The electorate of a new task, in the order in which its members ask for the lease. */
-export const chooseElectorate = (answered: readonly PeerId[], nonce: string): readonly PeerId[] =>
-  rankByHash(answered, nonce).slice(0, electorateSize(answered.length));
+/** Chooses a new task's electors, in the order in which they request the lease. */
+export const chooseElectorate = (respondingPeers: readonly PeerId[], nonce: string): readonly PeerId[] =>
+  rankByHash(respondingPeers, nonce).slice(0, electorateSize(respondingPeers.length));
 
 /** Whether the electorate has the wrong size for the mesh or contains a peer that is gone or leaving. */
-export const isOffAim = (electorate: readonly PeerId[], staying: readonly PeerId[]): boolean =>
-  electorate.length !== electorateSize(staying.length) || electorate.some((peer) => !staying.includes(peer));
+export const needsReconfiguration = (electorate: readonly PeerId[], remainingPeers: readonly PeerId[]): boolean =>
+  electorate.length !== electorateSize(remainingPeers.length) ||
+  electorate.some((peer) => !remainingPeers.includes(peer));
 
-/** The next electorate: current electors that stay keep their seats, and the hash decides who fills the rest. */
+/**
+ * Returns the next electorate. Electors that remain in the mesh keep their seats, and the hash ranking fills the
+ * others.
+ */
 export function nextElectorate(
   electorate: readonly PeerId[],
-  staying: readonly PeerId[],
+  remainingPeers: readonly PeerId[],
   nonce: string,
 ): readonly PeerId[] {
-  const ranked = rankByHash(staying, nonce);
-  const kept = ranked.filter((peer) => electorate.includes(peer));
-  const others = ranked.filter((peer) => !electorate.includes(peer));
-  const chosen = new Set([...kept, ...others].slice(0, electorateSize(staying.length)));
+  const ranked = rankByHash(remainingPeers, nonce);
+  const incumbents = ranked.filter((peer) => electorate.includes(peer));
+  const candidates = ranked.filter((peer) => !electorate.includes(peer));
+  const chosen = new Set([...incumbents, ...candidates].slice(0, electorateSize(remainingPeers.length)));
   return ranked.filter((peer) => chosen.has(peer));
 }
 

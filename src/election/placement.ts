@@ -1,13 +1,13 @@
-import type { Answer, Bid, Decline, ScoreParts } from '../protocol/bids.ts';
+import type { Bid, BidAnswer, Decline, ScoreParts } from '../protocol/bids.ts';
 import type { Cause, DeclineGroup } from '../protocol/causes.ts';
-import { byText, type PeerId } from '../protocol/values/ids.ts';
+import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { rankByHash } from './electorate.ts';
 
-/** The weights of a score's parts. They add up to 1. */
-export const Weights = { specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 } as const;
+/** The weights of a bid score's components. They add up to 1. */
+export const ScoreWeights = { specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 } as const;
 
-/** A peer's own data for its bid. */
+/** The local data from which a peer computes its bid. */
 export interface BidInput {
   readonly specialties: readonly string[];
   readonly capacity: number;
@@ -24,13 +24,13 @@ export interface Requirement {
 }
 
 /**
- * The answer to a call for bids. `obstacle` is what currently keeps the peer from all work, or from this repository.
- * Reasons that last longer, such as a missing specialty, are reported before it.
+ * Answers a call for bids with a bid or a decline. `obstacle` is whatever currently blocks the peer from all work, or
+ * from this repository. Longer-lasting reasons, such as a missing specialty, take precedence over it.
  */
-export function answerFor(requirement: Requirement, bidder: BidInput, obstacle: Decline | null = null): Answer {
+export function computeBid(requirement: Requirement, bidder: BidInput, obstacle: Decline | null = null): BidAnswer {
   const { running, capacity } = bidder;
   if (capacity === 0) return decline({ code: 'no-capacity' });
-  const missing = requirement.specialties.filter((wanted) => !bidder.specialties.includes(wanted));
+  const missing = requirement.specialties.filter((specialty) => !bidder.specialties.includes(specialty));
   if (requirement.explicit && missing.length > 0) return decline({ code: 'requires', missing });
   if (obstacle !== null) return obstacle;
   if (running >= capacity) return decline({ code: 'busy', running, capacity });
@@ -38,7 +38,7 @@ export function answerFor(requirement: Requirement, bidder: BidInput, obstacle: 
     specialty: specialtyMatch(requirement.specialties, bidder.specialties),
     freeSlots: (capacity - running) / capacity,
     warm: bidder.warm ? 1 : 0,
-    // Laplace's rule: a peer without any attempts scores halfway between always and never successful.
+    // Laplace smoothing: a peer without any attempts gets a success rate of 0.5.
     success: (bidder.attemptsDone + 1) / (bidder.attemptsEnded + 2),
   };
   return { type: 'bid', score: scoreOf(parts), parts };
@@ -46,32 +46,35 @@ export function answerFor(requirement: Requirement, bidder: BidInput, obstacle: 
 
 export const decline = (why: Cause, until: Decline['until'] = null): Decline => ({ type: 'decline', why, until });
 
-/** Rounded, so that the same parts give the same score on every machine. */
+/** Returns the weighted score, rounded so that every machine computes the same value. */
 export function scoreOf(parts: ScoreParts): number {
   const sum =
-    Weights.specialty * parts.specialty +
-    Weights.freeSlots * parts.freeSlots +
-    Weights.warm * parts.warm +
-    Weights.success * parts.success;
+    ScoreWeights.specialty * parts.specialty +
+    ScoreWeights.freeSlots * parts.freeSlots +
+    ScoreWeights.warm * parts.warm +
+    ScoreWeights.success * parts.success;
   return Math.round(sum * 10_000) / 10_000;
 }
 
-/** A generalist matches tasks that require no specialty, and partly matches those whose specialties it lacks. */
-function specialtyMatch(wanted: readonly string[], has: readonly string[]): number {
-  if (wanted.length === 0) return has.includes('general') ? 1 : 0.5;
-  const matched = wanted.filter((one) => has.includes(one)).length / wanted.length;
-  return matched > 0 ? matched : has.includes('general') ? 0.3 : 0;
+/**
+ * Scores the specialty match from 0 to 1. A generalist fully matches a task without required specialties, and partly
+ * matches a task whose specialties it lacks.
+ */
+function specialtyMatch(required: readonly string[], offered: readonly string[]): number {
+  if (required.length === 0) return offered.includes('general') ? 1 : 0.5;
+  const matched = required.filter((specialty) => offered.includes(specialty)).length / required.length;
+  return matched > 0 ? matched : offered.includes('general') ? 0.3 : 0;
 }
 
 /**
- * The bids, best first. Peers that have already failed at this task come last, whatever their score. Of equal scores,
- * the leader's own comes last, because it would have to hand over its lease. The others are ordered by the hash of task
- * and peer, so that no peer always comes second.
+ * Sorts the bids, best first. Peers that have already failed at this task come last, regardless of score. On a tie, the
+ * leader loses, because it would have to hand over its lease. Remaining ties are broken by the hash of task and peer,
+ * so no peer always loses them.
  */
 export function rankBids(
-  answers: ReadonlyMap<PeerId, Answer>,
+  answers: ReadonlyMap<PeerId, BidAnswer>,
   tieBreak: string,
-  hasFailed: ReadonlySet<PeerId>,
+  failedPeers: ReadonlySet<PeerId>,
   leader: PeerId | null = null,
 ): readonly { peer: PeerId; bid: Bid }[] {
   const bidders = [...answers.keys()];
@@ -82,7 +85,7 @@ export function rankBids(
     })
     .sort(
       (a, b) =>
-        Number(hasFailed.has(a.peer)) - Number(hasFailed.has(b.peer)) ||
+        Number(failedPeers.has(a.peer)) - Number(failedPeers.has(b.peer)) ||
         b.bid.score - a.bid.score ||
         Number(a.peer === leader) - Number(b.peer === leader),
     );
@@ -93,44 +96,49 @@ export interface Decliner {
   readonly decline: Decline;
 }
 
-/** Why no peer takes a task, grouped by cause. Peers that lack the fewest specialties come first. */
+/** Groups the declines by cause. Groups that lack the fewest specialties come first. */
 export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
-  const groups = [...Map.groupBy(decliners, ({ decline }) => kindOf(decline.why)).entries()]
-    .sort(([a, some], [b, others]) => lackOf(some) - lackOf(others) || others.length - some.length || byText(a, b))
+  const groups = [...Map.groupBy(decliners, ({ decline }) => causeKeyOf(decline.why)).entries()]
+    .sort(
+      ([a, groupA], [b, groupB]) =>
+        missingSpecialtyCount(groupA) - missingSpecialtyCount(groupB) ||
+        groupB.length - groupA.length ||
+        compareStrings(a, b),
+    )
     .map(([, members]) => members);
-  if (groups.length <= Limits.declineGroups) return groups.map(groupOf);
-  const named = groups.slice(0, Limits.declineGroups - 1);
-  const rest = groups.slice(named.length).flat();
-  return [...named.map(groupOf), { ...groupOf(rest), why: { code: 'other' } }];
+  if (groups.length <= Limits.declineGroups) return groups.map(toDeclineGroup);
+  const listedGroups = groups.slice(0, Limits.declineGroups - 1);
+  const overflow = groups.slice(listedGroups.length).flat();
+  return [...listedGroups.map(toDeclineGroup), { ...toDeclineGroup(overflow), why: { code: 'other' } }];
 }
 
-function groupOf(members: readonly Decliner[]): DeclineGroup {
+function toDeclineGroup(members: readonly Decliner[]): DeclineGroup {
   const { why, until } = members.map(({ decline }) => decline).reduce((a, b) => (endsSooner(b, a) ? b : a));
-  const names = members.length > Limits.declineNames ? [] : members.map(({ name }) => name).sort(byText);
+  const names = members.length > Limits.declineNames ? [] : members.map(({ name }) => name).sort(compareStrings);
   return { why, until, count: members.length, names };
 }
 
-const endsSooner = (one: Decline, other: Decline): boolean =>
-  one.until !== null && one.until < (other.until ?? Infinity);
+const endsSooner = (candidate: Decline, other: Decline): boolean =>
+  candidate.until !== null && candidate.until < (other.until ?? Infinity);
 
-function lackOf([first]: readonly Decliner[]): number {
-  const why = first?.decline.why;
-  return why?.code === 'no-capacity' ? Infinity : why?.code === 'requires' ? why.missing.length : 0;
+function missingSpecialtyCount([first]: readonly Decliner[]): number {
+  const cause = first?.decline.why;
+  return cause?.code === 'no-capacity' ? Infinity : cause?.code === 'requires' ? cause.missing.length : 0;
 }
 
 /**
- * Causes with the same key look the same to a person. Details such as the number of slots or the API's wording are
- * ignored.
+ * Returns a grouping key that is equal for causes that look the same to a user. Ignores details such as slot counts or
+ * the API's wording.
  */
-function kindOf(why: Cause): string {
-  switch (why.code) {
+function causeKeyOf(cause: Cause): string {
+  switch (cause.code) {
     case 'requires':
-      return `${why.code} ${why.missing.join(' ')}`;
+      return `${cause.code} ${cause.missing.join(' ')}`;
     case 'login-rejected':
-      return `${why.code} ${why.login}`;
+      return `${cause.code} ${cause.login}`;
     case 'no-executor':
-      return `${why.code} ${why.fixes.join(' ')}`;
+      return `${cause.code} ${cause.fixes.join(' ')}`;
     default:
-      return why.code;
+      return cause.code;
   }
 }

@@ -1,13 +1,13 @@
 import {
   type Ballot,
   compareVersions,
+  isSameBallot,
+  isSameOwner,
+  isSameVersion,
   type Owner,
-  sameBallot,
-  sameOwner,
-  sameVersion,
   type Version,
 } from '../protocol/ballot.ts';
-import type { Accepted, Message, MessageOf } from '../protocol/messages.ts';
+import type { AcceptedValue, Message, MessageOf } from '../protocol/messages.ts';
 import type { TaskState } from '../protocol/state.ts';
 import {
   type GenerationId,
@@ -21,16 +21,16 @@ import {
 import { majorityOf } from './majority.ts';
 
 /**
- * A lease ends at `until` on the monotonic clock, or earlier if the wall clock has moved by the lease's length since
- * `sentWall` (P4).
+ * A lease expires at `until` on the monotonic clock, or earlier if the wall clock has moved by a full lease length
+ * since `sentWall` (P4).
  */
 interface Deadline {
   readonly until: MonoMs;
   readonly sentWall: WallMs;
 }
 
-/** The last version sent, and the electors that acknowledged exactly that version. */
-interface Sent {
+/** The latest write, and the electors that have acknowledged exactly that version. */
+interface SentWrite {
   readonly version: Version;
   readonly valueVersion: Version;
   readonly value: TaskState;
@@ -57,20 +57,24 @@ export interface Outgoing {
   readonly message: Message;
 }
 
-/** What a received message led to. An acknowledged renewal also gives `committed`, with the value of the last write. */
+/**
+ * The result of handling a message. An acknowledged renewal also yields `committed`, with the value of the last write.
+ */
 export type ProposerEvent =
   | { readonly type: 'nothing' }
   | { readonly type: 'send'; readonly messages: readonly Outgoing[] }
   | { readonly type: 'committed'; readonly committed: Committed; readonly won: boolean }
   /** M2: a majority has acknowledged the seal. This proposer is idle again. */
   | { readonly type: 'sealed'; readonly value: TaskState }
-  /** Another ballot or lease was in the way. This proposer is idle again. */
+  /** A competing ballot or lease blocked this one. This proposer is idle again. */
   | { readonly type: 'rejected' };
 
-const nothing: ProposerEvent = { type: 'nothing' };
+const noEvent: ProposerEvent = { type: 'nothing' };
 
-/** The first value of a register that has none, made from its initial state. Null: not yet. */
-export type FirstValue = (initial: TaskState) => TaskState | null;
+/**
+ * Computes the first value of an empty register from its initial state. Returns null if the value is not available yet.
+ */
+export type FirstValueFactory = (initial: TaskState) => TaskState | null;
 
 /**
  * A candidate for the lease of one task, and the holder once it has won: rules P1 to P6.
@@ -89,13 +93,13 @@ export class Proposer {
   #highestNumber = 0;
   #phase: 'idle' | 'preparing' | 'accepting' | 'leading' | 'sealing' = 'idle';
   #ballot: Ballot | null = null;
-  /** Counted by elector, not by message (P2). */
-  #promises = new Map<PeerId, Accepted | null>();
+  /** Keyed by elector, so duplicate messages count once (P2). */
+  #promises = new Map<PeerId, AcceptedValue | null>();
   #rejections = new Set<PeerId>();
-  #sent: Sent | null = null;
+  #lastWrite: SentWrite | null = null;
   #committed: Committed | null = null;
-  #inFlight: Deadline | null = null;
-  #held: Deadline | null = null;
+  #inFlightDeadline: Deadline | null = null;
+  #leaseDeadline: Deadline | null = null;
   #renewals = 0;
 
   constructor(register: RegisterSpec, self: Owner, leaseMs: number) {
@@ -116,7 +120,7 @@ export class Proposer {
     return this.#phase === 'idle';
   }
 
-  /** Whether it waits for electors. The caller aborts a ballot that takes too long. */
+  /** Whether the proposer is waiting for electors. The caller aborts a ballot that takes too long. */
   get isWaiting(): boolean {
     return this.#phase === 'preparing' || this.#phase === 'accepting' || this.#phase === 'sealing';
   }
@@ -125,30 +129,38 @@ export class Proposer {
     return this.#committed;
   }
 
-  /** The last value sent, or the initial one. The next write starts from it, whether it is committed or not (P5). */
+  /** The last value sent, or the initial value. The next write builds on it, whether or not it is committed (P5). */
   get latest(): TaskState {
-    return this.#sent?.value ?? this.#register.initial;
+    return this.#lastWrite?.value ?? this.#register.initial;
   }
 
   /** Whether the last write still lacks a majority. */
-  get writing(): boolean {
+  get isWriting(): boolean {
     return (
-      this.#sent !== null &&
-      (this.#committed === null || !sameVersion(this.#sent.valueVersion, this.#committed.valueVersion))
+      this.#lastWrite !== null &&
+      (this.#committed === null || !isSameVersion(this.#lastWrite.valueVersion, this.#committed.valueVersion))
     );
   }
 
-  /** P4: checked in every handler against the stored deadline. No timer decides this. */
+  /**
+   * Whether this peer holds the lease. Every handler checks the stored deadline, so correctness never depends on a
+   * timer (P4).
+   */
   isLeader(now: Now): boolean {
-    return this.#phase === 'leading' && this.#held !== null && this.#holds(this.#held, now);
+    return (
+      this.#phase === 'leading' && this.#leaseDeadline !== null && this.#isBeforeDeadline(this.#leaseDeadline, now)
+    );
   }
 
-  /** The next ballot must be higher than those of other peers (P1). */
-  noteNumber(number: number): void {
+  /** Records another peer's ballot number, so the next ballot is higher (P1). */
+  observeBallotNumber(number: number): void {
     this.#highestNumber = Math.max(this.#highestNumber, number);
   }
 
-  /** P1. idle | leading → preparing when it is this elector's turn, or after a lost ballot. */
+  /**
+   * Starts a new ballot (P1): idle | leading → preparing. Called when it is this elector's turn, or after a lost
+   * ballot.
+   */
   prepare(now: Now): readonly Outgoing[] {
     this.#highestNumber += 1;
     const ballot: Ballot = { number: this.#highestNumber, ...this.#self };
@@ -156,121 +168,128 @@ export class Proposer {
     this.#ballot = ballot;
     this.#promises = new Map();
     this.#rejections = new Set();
-    this.#sent = null;
-    this.#held = null;
-    this.#inFlight = this.#deadline(now);
-    return this.#toAll({ type: 'prepare', ...this.#names(), ballot });
+    this.#lastWrite = null;
+    this.#leaseDeadline = null;
+    this.#inFlightDeadline = this.#newDeadline(now);
+    return this.#toAllElectors({ type: 'prepare', ...this.#registerIds(), ballot });
   }
 
-  /** P2. Counts the electors that have promised exactly this ballot. */
-  onPromise(from: PeerId, message: MessageOf<'promise'>, now: Now, first?: FirstValue): ProposerEvent {
+  /** Records a promise for exactly the current ballot (P2). */
+  onPromise(from: PeerId, message: MessageOf<'promise'>, now: Now, firstValue?: FirstValueFactory): ProposerEvent {
     const { ballot } = this;
-    if (this.#phase !== 'preparing' || ballot === null || !sameBallot(message.ballot, ballot)) return nothing;
-    if (!this.#register.electors.includes(from) || (message.lease !== null && !sameOwner(message.lease, this.#self)))
-      return nothing;
+    if (this.#phase !== 'preparing' || ballot === null || !isSameBallot(message.ballot, ballot)) return noEvent;
+    if (!this.#register.electors.includes(from) || (message.lease !== null && !isSameOwner(message.lease, this.#self)))
+      return noEvent;
     this.#promises.set(from, message.accepted);
-    return this.open(now, first);
+    return this.tryStartAccept(now, firstValue);
   }
 
-  /** P3. preparing → accepting when a majority of the electors has promised, and there is a value to send. */
-  open(now: Now, first: FirstValue = (initial) => initial): ProposerEvent {
+  /** Starts the accept phase (P3): preparing → accepting, once a majority has promised and there is a value to send. */
+  tryStartAccept(now: Now, firstValue: FirstValueFactory = (initial) => initial): ProposerEvent {
     const { ballot } = this;
-    if (this.#phase !== 'preparing' || ballot === null) return nothing;
-    if (this.#promises.size < majorityOf(this.#register.electors.length) || !this.#inTime(now)) return nothing;
+    if (this.#phase !== 'preparing' || ballot === null) return noEvent;
+    if (this.#promises.size < majorityOf(this.#register.electors.length) || !this.#isInTime(now)) return noEvent;
 
     const version: Version = { ballot, seq: 0 };
-    const value = this.#highestReported() ?? first(this.#register.initial);
-    if (value === null) return nothing;
-    // M1: a sealed value does not make anybody the leader. It is only committed again.
+    const value = this.#highestReported() ?? firstValue(this.#register.initial);
+    if (value === null) return noEvent;
+    // M1: a sealed value elects no leader. The proposer only commits the seal again.
     this.#phase = value.moved === null ? 'accepting' : 'sealing';
-    this.#sent = {
+    this.#lastWrite = {
       version,
       valueVersion: version,
       value,
       acks: new Set(),
       rejections: new Set(),
     };
-    return { type: 'send', messages: this.#accepts('with-value') };
+    return { type: 'send', messages: this.#acceptMessages('with-value') };
   }
 
-  /** preparing → idle when too many electors have rejected the ballot for a majority. */
+  /** preparing → idle, once so many electors have rejected the ballot that a majority is impossible. */
   onPrepareReject(from: PeerId, message: MessageOf<'prepare-reject'>): ProposerEvent {
-    if (message.promised !== null) this.noteNumber(message.promised.number);
-    if (this.#phase !== 'preparing' || this.#ballot === null || !sameBallot(message.ballot, this.#ballot))
-      return nothing;
-    return this.#rejected(from, this.#rejections);
+    if (message.promised !== null) this.observeBallotNumber(message.promised.number);
+    if (this.#phase !== 'preparing' || this.#ballot === null || !isSameBallot(message.ballot, this.#ballot))
+      return noEvent;
+    return this.#recordRejection(from, this.#rejections);
   }
 
   /**
-   * P4. accepting → leading when a majority has acknowledged exactly this version before its deadline.
-   * M2. sealing → idle at such a majority, however late: a seal gives no lease.
+   * P4: accepting → leading, once a majority has acknowledged exactly this version before its deadline.
+   * M2: sealing → idle, once a majority has acknowledged. No deadline applies, because a seal grants no lease.
    */
   onAccepted(from: PeerId, message: MessageOf<'accepted'>, now: Now): ProposerEvent {
-    const sent = this.#sent;
-    if (sent === null || this.#inFlight === null || !sameVersion(message.version, sent.version)) return nothing;
-    if (!this.#register.electors.includes(from)) return nothing;
-    sent.acks.add(from);
-    if (sent.acks.size !== majorityOf(this.#register.electors.length)) return nothing;
+    const lastWrite = this.#lastWrite;
+    if (lastWrite === null || this.#inFlightDeadline === null || !isSameVersion(message.version, lastWrite.version))
+      return noEvent;
+    if (!this.#register.electors.includes(from)) return noEvent;
+    lastWrite.acks.add(from);
+    if (lastWrite.acks.size !== majorityOf(this.#register.electors.length)) return noEvent;
     if (this.#phase === 'sealing') {
       this.stepDown();
-      return { type: 'sealed', value: sent.value };
+      return { type: 'sealed', value: lastWrite.value };
     }
-    if (!this.#inTime(now)) return nothing;
+    if (!this.#isInTime(now)) return noEvent;
 
     const won = this.#phase === 'accepting';
     this.#phase = 'leading';
-    this.#held = this.#inFlight;
-    this.#committed = { version: sent.version, valueVersion: sent.valueVersion, value: sent.value };
+    this.#leaseDeadline = this.#inFlightDeadline;
+    this.#committed = { version: lastWrite.version, valueVersion: lastWrite.valueVersion, value: lastWrite.value };
     return { type: 'committed', committed: this.#committed, won };
   }
 
   /**
-   * An elector that lacks the value gets it with the same version and deadline. A minority that is still bound to an
-   * earlier leader does no harm. Without a majority the ballot is lost.
+   * Resends the value, with the same version and deadline, to an elector that lacks it. Tolerates a minority that is
+   * still bound to an earlier leader. The ballot is lost once a majority is impossible.
    */
   onAcceptReject(from: PeerId, message: MessageOf<'accept-reject'>): ProposerEvent {
-    if (message.promised !== null) this.noteNumber(message.promised.number);
-    const sent = this.#sent;
-    if (sent === null || !sameVersion(message.version, sent.version)) return nothing;
+    if (message.promised !== null) this.observeBallotNumber(message.promised.number);
+    const lastWrite = this.#lastWrite;
+    if (lastWrite === null || !isSameVersion(message.version, lastWrite.version)) return noEvent;
     if (message.reason === 'need-value') {
-      return { type: 'send', messages: this.#accepts('with-value').filter(({ to }) => to === from) };
+      return { type: 'send', messages: this.#acceptMessages('with-value').filter(({ to }) => to === from) };
     }
-    return this.#rejected(from, sent.rejections);
+    return this.#recordRejection(from, lastWrite.rejections);
   }
 
   /**
-   * P5: a write has the next seq and a new deadline, and starts from the last value sent.
-   * @throws if this peer is not the leader, which the caller must check first.
+   * Writes a new value derived from the last value sent, with the next `seq` and a new deadline (P5).
+   * @throws if this peer is not the leader. The caller must check that first.
    */
-  write(change: (last: TaskState) => TaskState, now: Now): readonly Outgoing[] {
+  write(change: (previous: TaskState) => TaskState, now: Now): readonly Outgoing[] {
     const { version, value } = this.#expectLeading(now);
     const next: Version = { ballot: version.ballot, seq: version.seq + 1 };
-    this.#inFlight = this.#deadline(now);
-    this.#sent = { version: next, valueVersion: next, value: change(value), acks: new Set(), rejections: new Set() };
-    return this.#accepts('with-value');
+    this.#inFlightDeadline = this.#newDeadline(now);
+    this.#lastWrite = {
+      version: next,
+      valueVersion: next,
+      value: change(value),
+      acks: new Set(),
+      rejections: new Set(),
+    };
+    return this.#acceptMessages('with-value');
   }
 
   /**
-   * M1: leading → sealing. The lease ends before the seal is sent, not when it is acknowledged, because the next
-   * generation may have a leader from then on.
+   * Writes the seal (M1): leading → sealing. Gives up the lease before the seal is sent, because the next generation
+   * may have a leader from then on.
    * @throws if this peer is not the leader.
    */
-  seal(change: (last: TaskState) => TaskState, now: Now): readonly Outgoing[] {
+  seal(change: (previous: TaskState) => TaskState, now: Now): readonly Outgoing[] {
     const messages = this.write(change, now);
     this.#phase = 'sealing';
-    this.#held = null;
+    this.#leaseDeadline = null;
     return messages;
   }
 
   /**
-   * P5: a renewal writes the same value again, so it sends only the versions. A majority is enough, so the other electors
-   * take turns. They all get it if the last write has no majority yet.
+   * Renews the lease (P5). The value is unchanged, so only the versions are sent. A majority suffices, so the other
+   * electors take turns. If the last write has no majority yet, all electors get the renewal.
    */
   renew(now: Now): readonly Outgoing[] {
     const { version, valueVersion, value, acks } = this.#expectLeading(now);
-    const isAnswered = acks.size >= majorityOf(this.#register.electors.length);
-    this.#inFlight = this.#deadline(now);
-    this.#sent = {
+    const hasQuorum = acks.size >= majorityOf(this.#register.electors.length);
+    this.#inFlightDeadline = this.#newDeadline(now);
+    this.#lastWrite = {
       version: { ballot: version.ballot, seq: version.seq + 1 },
       valueVersion,
       value,
@@ -278,56 +297,64 @@ export class Proposer {
       rejections: new Set(),
     };
     this.#renewals += 1;
-    const messages = this.#accepts('versions-only');
-    return isAnswered ? messages.filter(({ to }) => this.#hasTurn(to)) : messages;
+    const messages = this.#acceptMessages('versions-only');
+    return hasQuorum ? messages.filter(({ to }) => this.#hasTurn(to)) : messages;
   }
 
-  /** Of four others, two have a turn at a time. With this peer, they are a majority. An electorate of two needs both. */
+  /**
+   * Whether this renewal goes to `elector`. Half of the other electors get each renewal, which makes a majority with
+   * this peer. With an odd number of other electors, all of them get it.
+   */
   #hasTurn(elector: PeerId): boolean {
-    const others = this.#register.electors.filter((peer) => peer !== this.#self.peer);
+    const otherElectors = this.#register.electors.filter((peer) => peer !== this.#self.peer);
     return (
-      others.length % 2 === 1 || elector === this.#self.peer || (others.indexOf(elector) + this.#renewals) % 2 === 0
+      otherElectors.length % 2 === 1 ||
+      elector === this.#self.peer ||
+      (otherElectors.indexOf(elector) + this.#renewals) % 2 === 0
     );
   }
 
-  /** The unanswered messages, for an elector that could not answer before. Versions and deadline stay the same. */
-  pending(): readonly Outgoing[] {
+  /**
+   * Returns the current phase's messages, to resend to an elector that could not answer before. Versions and deadline
+   * are unchanged.
+   */
+  pendingMessages(): readonly Outgoing[] {
     if (this.#phase === 'preparing' && this.#ballot !== null) {
-      return this.#toAll({ type: 'prepare', ...this.#names(), ballot: this.#ballot });
+      return this.#toAllElectors({ type: 'prepare', ...this.#registerIds(), ballot: this.#ballot });
     }
-    return this.#accepts('with-value');
+    return this.#acceptMessages('with-value');
   }
 
-  /** P6. → idle. Stops leading before the release is sent, and never uses the ballot again. */
+  /** Releases the lease (P6): → idle. Stops leading before the release is sent, and never reuses the ballot. */
   release(): readonly Outgoing[] {
     const { ballot } = this;
     this.stepDown();
-    return ballot === null ? [] : this.#toAll({ type: 'release', ...this.#names(), ballot });
+    return ballot === null ? [] : this.#toAllElectors({ type: 'release', ...this.#registerIds(), ballot });
   }
 
-  /** → idle: drops the ballot and the lease. The next ballot will be higher. */
+  /** Drops the ballot and the lease: → idle. The next ballot will be higher. */
   stepDown(): void {
     this.#phase = 'idle';
     this.#ballot = null;
-    this.#sent = null;
-    this.#inFlight = null;
-    this.#held = null;
+    this.#lastWrite = null;
+    this.#inFlightDeadline = null;
+    this.#leaseDeadline = null;
     this.#promises = new Map();
   }
 
-  #rejected(from: PeerId, rejections: Set<PeerId>): ProposerEvent {
+  #recordRejection(from: PeerId, rejections: Set<PeerId>): ProposerEvent {
     if (this.#register.electors.includes(from)) rejections.add(from);
-    if (this.#register.electors.length - rejections.size >= majorityOf(this.#register.electors.length)) return nothing;
+    if (this.#register.electors.length - rejections.size >= majorityOf(this.#register.electors.length)) return noEvent;
     this.stepDown();
     return { type: 'rejected' };
   }
 
   /**
-   * P3: the value of the highest version reported, even if its lease has expired. If a majority has none, nothing was
-   * ever committed.
+   * Returns the value with the highest version among the promises, even if its lease has expired (P3). If a majority
+   * reports none, nothing was ever committed.
    */
   #highestReported(): TaskState | null {
-    let highest: Accepted | null = null;
+    let highest: AcceptedValue | null = null;
     for (const accepted of this.#promises.values()) {
       if (accepted !== null && (highest === null || compareVersions(accepted.version, highest.version) > 0)) {
         highest = accepted;
@@ -336,42 +363,42 @@ export class Proposer {
     return highest?.value ?? null;
   }
 
-  #expectLeading(now: Now): Sent {
-    if (!this.isLeader(now) || this.#sent === null)
+  #expectLeading(now: Now): SentWrite {
+    if (!this.isLeader(now) || this.#lastWrite === null)
       throw new Error(`bug: a write to ${this.#register.task} without its lease`);
-    return this.#sent;
+    return this.#lastWrite;
   }
 
-  #accepts(form: 'with-value' | 'versions-only'): readonly Outgoing[] {
-    if (this.#sent === null) return [];
-    const { version, valueVersion, value } = this.#sent;
-    return this.#toAll({
+  #acceptMessages(form: 'with-value' | 'versions-only'): readonly Outgoing[] {
+    if (this.#lastWrite === null) return [];
+    const { version, valueVersion, value } = this.#lastWrite;
+    return this.#toAllElectors({
       type: 'accept',
-      ...this.#names(),
+      ...this.#registerIds(),
       version,
       valueVersion,
       value: form === 'with-value' ? value : null,
     });
   }
 
-  #toAll(message: Message): readonly Outgoing[] {
+  #toAllElectors(message: Message): readonly Outgoing[] {
     return this.#register.electors.map((to) => ({ to, message }));
   }
 
-  #names(): { readonly task: TaskId; readonly generation: GenerationId } {
+  #registerIds(): { readonly task: TaskId; readonly generation: GenerationId } {
     const { task, generation } = this.#register;
     return { task, generation };
   }
 
-  #deadline(now: Now): Deadline {
+  #newDeadline(now: Now): Deadline {
     return { until: monoMs(now.monoMs + this.#leaseMs), sentWall: now.wallMs };
   }
 
-  #inTime(now: Now): boolean {
-    return this.#inFlight !== null && this.#holds(this.#inFlight, now);
+  #isInTime(now: Now): boolean {
+    return this.#inFlightDeadline !== null && this.#isBeforeDeadline(this.#inFlightDeadline, now);
   }
 
-  #holds({ until, sentWall }: Deadline, now: Now): boolean {
+  #isBeforeDeadline({ until, sentWall }: Deadline, now: Now): boolean {
     return now.monoMs < until && Math.abs(now.wallMs - sentWall) < this.#leaseMs;
   }
 }

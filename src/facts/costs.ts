@@ -1,104 +1,112 @@
 import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
-import { addUsd, leftUsd } from '../protocol/values/money.ts';
+import { addUsd, remainingUsd } from '../protocol/values/money.ts';
 import { costUsd, type TaskJson } from './task-json.ts';
-import { isUnbegun } from './task-text.ts';
+import { isUnstarted } from './task-text.ts';
 
-/** What agents have cost. Every PC knows all tasks of the mesh, so each of them can tell this for all. */
+/**
+ * The agent costs for one day, repository, PC and agent. Every PC knows all tasks, so any PC can compute the costs of
+ * the whole mesh.
+ */
 
 export const costRowSchema = z.object({
-  /** In UTC. An attempt counts for the day on which it ended. */
+  /** The UTC day. An attempt counts towards the day on which it ended. */
   day: z.iso.date(),
   repository: z.string(),
-  /** Null if it is not known any more. */
+  /** Null if the PC is no longer known. */
   peer: peerIdSchema.nullable(),
   agent: z.string().nullable(),
-  /** Null if none of the runs has a price, as with a plan. */
+  /** Null if no run has a price, as with a subscription plan. */
   costUsd,
   runs: z.int().nonnegative(),
-  /** The runs without a price. */
+  /** The number of runs without a price. */
   unpriced: z.int().nonnegative(),
 });
 export type CostRow = z.infer<typeof costRowSchema>;
 
 export const costsJsonSchema = z.object({
   costs: z.array(costRowSchema),
-  /** The names of the PCs, by id. */
+  /** PC names by peer id. */
   names: z.record(z.string(), z.string()),
 });
 export type CostsJson = z.infer<typeof costsJsonSchema>;
 
-/** Both days are included. */
+/** An inclusive date range. */
 export const costsQuerySchema = z.object({ from: z.iso.date().optional(), to: z.iso.date().optional() });
 
 export const dayText = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
 
-/** A review counts for the PC and agent that made it. An agent that has just started has reported no cost yet. */
-function runRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
+/**
+ * Returns an attempt's cost rows. A review is attributed to the reviewing PC and agent. A running attempt without a
+ * cost does not count as unpriced, because it may not have reported one yet.
+ */
+function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
   const { worker, agent, costUsd: total, endedAt, review } = attempt;
-  const row = (peer: CostRow['peer'], by: string | null, usd: number | null): CostRow => ({
+  const row = (peer: CostRow['peer'], agentName: string | null, usd: number | null): CostRow => ({
     day,
     repository,
     peer,
-    agent: by,
+    agent: agentName,
     costUsd: usd,
     runs: 1,
     unpriced: usd === null && endedAt !== null ? 1 : 0,
   });
   if (review === undefined) return [row(worker, agent, total)];
-  const ownUsd = leftUsd(total ?? 0, review.costUsd) || null;
-  return [row(worker, agent, ownUsd), row(review.peer ?? worker, review.agent, review.costUsd)];
+  const workerUsd = remainingUsd(total ?? 0, review.costUsd) || null;
+  return [row(worker, agent, workerUsd), row(review.peer ?? worker, review.agent, review.costUsd)];
 }
 
-/** Of the attempts that have ended. These figures do not change any more. */
+/** Returns the costs of ended attempts. These figures are final. */
 export const endedCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
-  summed(
+  sumRows(
     [...tasks].flatMap((task) =>
-      task.attempts.flatMap((one) =>
-        one.endedAt === null || isUnbegun(one) ? [] : runRows(task, one, one.endedAt.slice(0, 10)),
+      task.attempts.flatMap((attempt) =>
+        attempt.endedAt === null || isUnstarted(attempt)
+          ? []
+          : attemptRows(task, attempt, attempt.endedAt.slice(0, 10)),
       ),
     ),
   );
 
-/** Of the attempts under way, as far as their agents have reported it. */
+/** Returns the costs that running attempts have reported so far. */
 export const runningCosts = (tasks: Iterable<TaskJson>, nowMs: number): readonly CostRow[] =>
   [...tasks].flatMap((task) =>
-    task.attempts.flatMap((one) => (one.endedAt === null ? runRows(task, one, dayText(nowMs)) : [])),
+    task.attempts.flatMap((attempt) => (attempt.endedAt === null ? attemptRows(task, attempt, dayText(nowMs)) : [])),
   );
 
-export const knownCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
-  summed([...endedCosts(tasks), ...runningCosts(tasks, nowMs)]);
+export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
+  sumRows([...endedCosts(tasks), ...runningCosts(tasks, nowMs)]);
 
-type Key = (row: CostRow) => string;
+type RowKey = (row: CostRow) => string;
 
-/** One row for all with the same key; by default, for the same day, repository, PC and agent. */
-export function summed(
+/** Sums the rows that share a key. The default key is the day, repository, PC and agent. */
+export function sumRows(
   rows: readonly CostRow[],
-  keyOf: Key = ({ day, repository, peer, agent }) => JSON.stringify([day, repository, peer, agent]),
+  keyOf: RowKey = ({ day, repository, peer, agent }) => JSON.stringify([day, repository, peer, agent]),
 ): readonly CostRow[] {
   return [...Map.groupBy(rows, keyOf).values()].flatMap(([first, ...others]) =>
-    first === undefined ? [] : [others.reduce(add, first)],
+    first === undefined ? [] : [others.reduce(addRows, first)],
   );
 }
 
-const add = (a: CostRow, b: CostRow): CostRow => ({
+const addRows = (a: CostRow, b: CostRow): CostRow => ({
   ...a,
   costUsd: a.costUsd === null || b.costUsd === null ? (a.costUsd ?? b.costUsd) : addUsd(a.costUsd, b.costUsd),
   runs: a.runs + b.runs,
   unpriced: a.unpriced + b.unpriced,
 });
 
-const runsIn = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { runs }) => sum + runs, 0);
+const countRuns = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { runs }) => sum + runs, 0);
 
 /**
- * Of each day, the version with more runs. The runs of a day only become more until its tasks are removed, so this counts
- * nothing twice and forgets nothing.
+ * Merges two sets of rows by taking, for each day, the set with more runs. A day's run count only grows until its tasks
+ * are pruned, so nothing is counted twice or lost.
  */
-export function mergeByMaximum(known: readonly CostRow[], seen: readonly CostRow[]): readonly CostRow[] {
-  const [before, now] = [known, seen].map((rows) => Map.groupBy(rows, ({ day }) => day));
-  const days = new Set([...(before?.keys() ?? []), ...(now?.keys() ?? [])]);
+export function mergeByMaximum(storedRows: readonly CostRow[], currentRows: readonly CostRow[]): readonly CostRow[] {
+  const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));
+  const days = new Set([...(storedByDay?.keys() ?? []), ...(currentByDay?.keys() ?? [])]);
   return [...days].toSorted().flatMap((day) => {
-    const [old, fresh] = [before?.get(day) ?? [], now?.get(day) ?? []];
-    return runsIn(fresh) >= runsIn(old) ? fresh : old;
+    const [stored, current] = [storedByDay?.get(day) ?? [], currentByDay?.get(day) ?? []];
+    return countRuns(current) >= countRuns(stored) ? current : stored;
   });
 }

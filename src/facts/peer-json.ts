@@ -3,7 +3,7 @@ import { knownCauseSchema } from '../protocol/causes.ts';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { costUsd, time } from './task-json.ts';
 
-/** What programs are told about a PC. */
+/** A PC as it appears in the API and in `--json` output. */
 export const peerJsonSchema = z.object({
   peer: peerIdSchema,
   name: z.string(),
@@ -11,19 +11,22 @@ export const peerJsonSchema = z.object({
   specialties: z.array(z.string()),
   capacity: z.int(),
   running: z.int(),
-  /** What takes new work if it has several agents. Null if it has none. */
+  /** The executor that currently takes new work. Null if the PC has no agent. */
   executor: z.string().nullable(),
-  /** All its agents, in the order in which they are used, and until when each takes no work. An older peer does not say. */
+  /**
+   * All of the PC's agents in order of preference, each with the time until which it is unavailable. Empty for older
+   * peers.
+   */
   agents: z.array(z.object({ name: z.string(), until: time.nullable() })).default([]),
   /** Null if agents run unconfined. */
   sandbox: z.string().nullable(),
   unavailable: z.object({ until: time.nullable(), reason: z.string(), why: knownCauseSchema }).nullable(),
-  /** Why it cannot do tasks from GitHub, as text and as data. Null if it can. */
+  /** Why the PC cannot work on GitHub tasks, as text and as data. Null if it can. */
   noGitHub: z.object({ reason: z.string(), why: knownCauseSchema }).nullable(),
   lastSeenMs: z.number(),
   connected: z.boolean(),
   version: z.string(),
-  /** What its agents have cost today, in UTC, or null if it has not reported that. */
+  /** The PC's agent costs for the current UTC day. Null if not reported. */
   spentTodayUsd: costUsd,
 });
 export type PeerJson = z.infer<typeof peerJsonSchema>;

@@ -1,44 +1,53 @@
-import { ago, localTime } from '../base/console-text.ts';
-import { causeText, listed } from './cause-text.ts';
+import { formatElapsed, formatLocalTime } from '../base/console-text.ts';
+import { causeText, joinWords } from './cause-text.ts';
 import type { PeerJson } from './peer-json.ts';
-import type { Note } from './short-note.ts';
+import type { StatusLabel } from './short-note.ts';
 import type { TaskJson } from './task-json.ts';
 import { isEnded } from './task-text.ts';
-import type { Titles } from './titles.ts';
+import type { TitleFormatter } from './titles.ts';
 
-/** The words for what there is to say of a PC. */
+/** Formats a PC's status for display. */
 
-/** A PC whose connection has ended without a goodbye. */
-interface Lost {
+/** A PC that disconnected without a graceful shutdown. */
+interface LostPeer {
   readonly lostAt: string;
 }
 
-/** The cost of `command` agents is unknown. The cost of other executors that ran earlier today is known. */
-export const isUncounted = ({ executor, spentTodayUsd }: PeerJson): boolean =>
+/**
+ * Whether the PC's cost for today is unknown. `command` and `acp` agents report no cost, but other executors may have
+ * run earlier today.
+ */
+export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
   spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
 
-export const lostText = ({ lostAt }: Lost, nowMs: number): string => `lost ${ago(nowMs - Date.parse(lostAt))} ago`;
+export const lostText = ({ lostAt }: LostPeer, nowMs: number): string =>
+  `lost ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
 
-/** Why a PC takes no work now: the time comes first, since the end may be cut off. */
-export function limitText({ unavailable, noGitHub, running }: PeerJson, nowMs: number): string | null {
-  // While it works on something else, its task is shown.
+/**
+ * Explains why a PC takes no work, or returns null. The time comes first, because the end of the text may be truncated.
+ */
+export function unavailableText({ unavailable, noGitHub, running }: PeerJson, nowMs: number): string | null {
+  // Mention the GitHub problem only while the PC is idle. Otherwise its task is shown.
   if (unavailable === null) return noGitHub && running === 0 ? noGitHub.reason : null;
-  const until = unavailable.until === null ? '' : `until ${localTime(unavailable.until, nowMs)}: `;
+  const until = unavailable.until === null ? '' : `until ${formatLocalTime(unavailable.until, nowMs)}: `;
   return until + causeText(unavailable.why, null, null);
 }
 
-/** `codex takes new work; claude-code rests until 17:00` */
+/** Describes a PC's agents, such as `codex takes new work, claude-code rests until 17:00`. */
 export function agentsText({ agents, executor }: PeerJson, nowMs: number): string {
   if (agents.length < 2) return executor ?? 'none';
   return agents
     .map(({ name, until }) => {
-      if (until !== null) return `${name} rests until ${localTime(until, nowMs)}`;
+      if (until !== null) return `${name} rests until ${formatLocalTime(until, nowMs)}`;
       return name === executor ? `${name} takes new work` : `${name} is ready`;
     })
     .join(', ');
 }
 
-/** `0.2.0 on alpha and beta, 0.1.0 on gamma`; null if all PCs have the same version. Both are by id. */
+/**
+ * Lists the versions in the mesh, such as `0.2.0 on alpha and beta, 0.1.0 on gamma`. Returns null if all PCs run the
+ * same version. Both maps are keyed by peer id.
+ */
 export function versionsText(
   versions: Readonly<Record<string, string>>,
   names: Readonly<Record<string, string>>,
@@ -47,7 +56,7 @@ export function versionsText(
   if (byVersion.size < 2) return null;
   const text = [...byVersion].map(
     ([version, peers]) =>
-      `${version} on ${listed(
+      `${version} on ${joinWords(
         peers.map((peer) => names[peer] ?? peer),
         'and',
       )}`,
@@ -55,30 +64,30 @@ export function versionsText(
   return text.join(', ');
 }
 
-/** Whether a PC works on it now. Otherwise its worker is the last one. */
+/** Whether a PC is currently working on the task. If not, `task.worker` is the most recent worker. */
 export const isWorkedOn = (task: TaskJson): boolean => task.worker !== null && !isEnded(task) && task.state !== 'open';
 
-/** What each PC works on. */
-export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: Titles): ReadonlyMap<string, string> {
+/** Maps each worker to the titles of its running tasks. */
+export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: TitleFormatter): ReadonlyMap<string, string> {
   const titles = new Map<string, string>();
   for (const task of tasks) {
     if (task.worker === null || !isWorkedOn(task)) continue;
-    const before = titles.get(task.worker);
-    titles.set(task.worker, before === undefined ? titleOf(task) : `${before}; ${titleOf(task)}`);
+    const previousTitles = titles.get(task.worker);
+    titles.set(task.worker, previousTitles === undefined ? titleOf(task) : `${previousTitles}; ${titleOf(task)}`);
   }
   return titles;
 }
 
-/** What it does now. `title`: what it works on, if that is known here. */
-export function doingNote(peer: PeerJson, title: string | undefined, nowMs: number): Note {
+/** Describes a PC's current activity. `title` is the title of its task, if known. */
+export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: number): StatusLabel {
   const { running, connected, lastSeenMs, specialties } = peer;
-  if (!connected) return { text: `not connected, seen ${ago(lastSeenMs)} ago`, tone: 'warn' };
-  const limit = limitText(peer, nowMs);
-  if (limit !== null && peer.unavailable !== null) return { text: limit, tone: 'act' };
+  if (!connected) return { text: `not connected, seen ${formatElapsed(lastSeenMs)} ago`, tone: 'warn' };
+  const unavailableReason = unavailableText(peer, nowMs);
+  if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
   if (title !== undefined) return { text: title, tone: 'plain' };
-  // The news of its load may come before that of its task.
+  // The PC's load update can arrive before the task's update.
   if (running > 0) return { text: 'at work', tone: 'plain' };
-  // Not everybody uses GitHub.
+  // Keep the tone quiet even without GitHub access: not every user needs GitHub.
   const idle = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
-  return { text: limit === null ? idle : `${idle}; ${limit}`, tone: 'quiet' };
+  return { text: unavailableReason === null ? idle : `${idle}; ${unavailableReason}`, tone: 'quiet' };
 }

@@ -1,9 +1,13 @@
 import type { Status } from './statuses.ts';
 import type { TaskJson } from './task-json.ts';
 
-type Facts = Pick<TaskJson, 'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution'>;
+type StatusInput = Pick<
+  TaskJson,
+  'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution'
+>;
 
-export function statusOf(task: Facts): Status {
+/** Derives a task's user-facing status. */
+export function statusOf(task: StatusInput): Status {
   const { state, waiting, question, retriedAs, dismissed, resolution } = task;
   switch (state) {
     case 'newer':
@@ -23,19 +27,26 @@ export function statusOf(task: Facts): Status {
   }
 }
 
-/** Each round of an issue has a pull request of its own, which stays open when the issue is worked on again. */
-function resultStatus({ result, retriedAs }: Facts): Status {
-  const fate = result?.pullRequest?.state ?? result?.branchState;
-  if (fate === undefined) return retriedAs === null ? 'in-review' : 'continued';
-  return fate === 'merged' ? 'merged' : fate === 'open' ? 'in-review' : 'closed';
+/**
+ * Returns the status of a finished task. Each round of an issue has its own pull request, which stays open when a later
+ * round starts.
+ */
+function resultStatus({ result, retriedAs }: StatusInput): Status {
+  const resultState = result?.pullRequest?.state ?? result?.branchState;
+  if (resultState === undefined) return retriedAs === null ? 'in-review' : 'continued';
+  return resultState === 'merged' ? 'merged' : resultState === 'open' ? 'in-review' : 'closed';
 }
 
 export const withStatus = (task: Omit<TaskJson, 'status'>): TaskJson => ({ ...task, status: statusOf(task) });
 
-/** Adds `status` to the tasks in an answer of an older peer, which runs on until its restart after an update. */
-export function withStatuses(answer: unknown): unknown {
-  if (Array.isArray(answer)) return answer.map(withStatuses);
-  if (typeof answer !== 'object' || answer === null) return answer;
-  if ('cancelPending' in answer) return 'status' in answer ? answer : withStatus(answer as Omit<TaskJson, 'status'>);
-  return Object.fromEntries(Object.entries(answer).map(([name, value]) => [name, withStatuses(value)]));
+/**
+ * Adds `status` to every task in a response from an older peer. After an update, the old peer keeps running until it is
+ * restarted.
+ */
+export function backfillStatuses(response: unknown): unknown {
+  if (Array.isArray(response)) return response.map(backfillStatuses);
+  if (typeof response !== 'object' || response === null) return response;
+  if ('cancelPending' in response)
+    return 'status' in response ? response : withStatus(response as Omit<TaskJson, 'status'>);
+  return Object.fromEntries(Object.entries(response).map(([name, value]) => [name, backfillStatuses(value)]));
 }

@@ -1,4 +1,4 @@
-/** Where a task stands for a person. Every text and every list switches on this, and only `statusOf` derives it. */
+/** The user-facing statuses of a task. All texts and lists switch on the status, and only `statusOf` derives it. */
 export const Statuses = [
   'waiting',
   'working',
@@ -8,7 +8,7 @@ export const Statuses = [
   'closed',
   'failed',
   'cancelled',
-  /** The work goes on as a later round, or in a person's own clone. */
+  /** The work continues in a later round, or in a user's own clone. */
   'continued',
   'dismissed',
   'newer',

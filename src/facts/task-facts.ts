@@ -1,33 +1,33 @@
-import { ago, localTime, nameText } from '../base/console-text.ts';
-import { usdText } from '../protocol/values/money.ts';
+import { formatElapsed, formatLocalTime, sanitizeName } from '../base/console-text.ts';
+import { formatUsd } from '../protocol/values/money.ts';
 import type { TaskJson } from './task-json.ts';
 import {
   hasLostMajority,
   isEnded,
   isForked,
   modelsText,
-  type Names,
-  nextText,
+  nextStepText,
+  type PeerNameLookup,
   resultText,
   savedText,
   statusWord,
 } from './task-text.ts';
-import { whyItWaits } from './why-it-waits.ts';
-import { whyThisPc } from './why-this-pc.ts';
+import { explainWait } from './why-it-waits.ts';
+import { explainPlacement } from './why-this-pc.ts';
 
-/** What people are told about a task, in the same words everywhere. Each place picks the facts that it has room for. */
+/** The labelled details of a task, worded the same in every UI. Each UI shows as many as it has room for. */
 
-/** Null: there is nothing to say. */
-export type Fact = readonly [label: string, text: string | null];
+/** A null text means that the detail does not apply. */
+export type DetailRow = readonly [label: string, text: string | null];
 
-/** The most important first: there may be room for no others. */
-export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.now()): readonly Fact[] {
+/** Returns a task's details, most important first, because callers may truncate the list. */
+export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: number = Date.now()): readonly DetailRow[] {
   const { id, result, cancelPending, retriedAs, answered, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
   return [
     ['result', result && resultText(task)],
-    resolutionFact(task, nowMs),
-    ['next', nextText(task, nameOf)],
-    [statusWord(task), whyItWaits(task)],
+    resolutionRow(task, nowMs),
+    ['next', nextStepText(task, nameOf)],
+    [statusWord(task), explainWait(task)],
     [
       'cancel',
       cancelPending
@@ -35,10 +35,13 @@ export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.no
         : null,
     ],
     [answered === undefined ? 'retried' : 'goes on', retriedAs && `as ${retriedAs.slice(0, 8)}`],
-    ['now', isEnded(task) ? null : progress && `${progress.text} · ${ago(nowMs - Date.parse(progress.at))} ago`],
-    ['why', whyThisPc(task, nameOf)],
+    [
+      'now',
+      isEnded(task) ? null : progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`,
+    ],
+    ['why', explainPlacement(task, nameOf)],
     ['saved', savedText(task, nowMs)],
-    ['cost', costUsd === null && budgetUsd === null ? null : usdText(costUsd ?? 0, budgetUsd)],
+    ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
     ['model', modelsText(task)],
     ['twice?', isForked(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
     ['retry of', retryOf?.slice(0, 8) ?? null],
@@ -46,8 +49,8 @@ export function taskFacts(task: TaskJson, nameOf: Names, nowMs: number = Date.no
   ];
 }
 
-function resolutionFact({ resolution }: TaskJson, nowMs: number): Fact {
+function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {
   if (resolution === undefined) return ['', null];
   const { state, at, by } = resolution;
-  return [state, `${localTime(at, nowMs)}${by === null ? '' : ` by ${nameText(by)}`}`];
+  return [state, `${formatLocalTime(at, nowMs)}${by === null ? '' : ` by ${sanitizeName(by)}`}`];
 }

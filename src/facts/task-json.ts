@@ -8,7 +8,7 @@ import { Statuses } from './statuses.ts';
 export const time = z.iso.datetime();
 export const costUsd = z.number().nonnegative().nullable();
 
-/** `newer`, here and below: something that only newer versions know. Nobody acts on it here. */
+/** `newer`, here and below, stands for a value that only newer versions know. This version never acts on it. */
 export const TaskStates = ['open', 'assigned', 'publishing', 'done', 'failed', 'cancelled', 'newer'] as const;
 
 const bidJsonSchema = z.object({
@@ -16,7 +16,7 @@ const bidJsonSchema = z.object({
   /** 0 for a peer that declined. */
   score: z.number(),
   parts: z.record(z.string(), z.number()),
-  /** Why it declined, as text and as data. */
+  /** Why the peer declined, as text (`declined`) and as data (`decline`). */
   declined: z.string().nullable(),
   decline: z.object({ why: knownCauseSchema, until: time.nullable() }).nullable(),
 });
@@ -30,17 +30,17 @@ const attemptJsonSchema = z.object({
   /** `done`, `failed`, `lapsed`, `refused`, `quota`, `drained` or `stopped`; null while the attempt runs. */
   outcome: z.string().nullable(),
   reason: z.string().nullable(),
-  /** It has not failed: a person has taken its work over. */
+  /** Set if a user took over the work. Such an attempt has not failed. */
   taken: z.literal(true).exactOptional(),
   /** A folder on the worker's PC with work that could not be saved as a checkpoint, or null. */
   keptIn: z.string().nullable(),
   /** The cost so far while the attempt runs. Null if the agent does not report it. */
   costUsd,
-  /** What ran it, such as `codex`. Null while it runs, or if it is not known. */
+  /** The executor that ran the attempt, such as `codex`. Null while the attempt runs, or if unknown. */
   agent: z.string().nullable().default(null),
-  /** The last model that the agent worked with. Absent if the agent does not say. */
+  /** The last model that the agent used. Absent if the agent does not report it. */
   model: z.string().optional(),
-  /** The part of `costUsd` that a reviewing agent has caused. `peer` is absent if it ran on the worker's PC. */
+  /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** `finished`: the agent was done, and this work was ready to publish. */
   checkpoints: z.array(
@@ -49,9 +49,12 @@ const attemptJsonSchema = z.object({
 });
 
 const stallJsonSchema = z.discriminatedUnion('type', [
-  /** Most of its electors are unreachable, so no decision is possible. */
+  /** A majority of the task's electors is unreachable, so no decision is possible. */
   z.object({ type: z.literal('unreachable'), unreachable: z.int(), electors: z.int() }),
-  /** No peer takes it. Peers are grouped by cause; those that lack the fewest required specialties come first. */
+  /**
+   * No peer accepts the task. Peers are grouped by cause, and groups that lack the fewest required specialties come
+   * first.
+   */
   z.object({
     type: z.literal('declined'),
     declined: z.array(declineGroupSchema.extend({ why: knownCauseSchema, until: time.nullable() })),
@@ -60,6 +63,7 @@ const stallJsonSchema = z.discriminatedUnion('type', [
 
 const namedPeerSchema = z.object({ peer: peerIdSchema, name: z.string(), reachable: z.boolean() });
 
+/** A task as it appears in the API and in `--json` output. */
 export const taskJsonSchema = z.object({
   id: taskIdSchema,
   key: z.string(),
@@ -69,24 +73,24 @@ export const taskJsonSchema = z.object({
   retriedAs: taskIdSchema.nullable(),
   title: z.string(),
   state: z.enum(TaskStates),
-  /** Where it stands for a person: its `state`, and what has become of it since. */
+  /** The user-facing status: `state` combined with what happened afterwards, such as a merge. */
   status: z.enum(Statuses),
-  /** What a person has made of it since it ended, when, and who: a login on GitHub, or a PC. Absent if nothing. */
+  /** How a user resolved the task after it ended, and when. `by` is a GitHub login or a PC. Absent if unresolved. */
   resolution: z.object({ state: z.enum(ResolutionStates), at: time, by: z.string().nullable() }).exactOptional(),
-  /** Why it failed or was cancelled. */
+  /** Why the task failed or was cancelled. */
   reason: z.string().nullable(),
-  /** The task that this one was cancelled in favour of. */
+  /** The task that this task duplicates, if it was cancelled for that reason. */
   duplicateOf: taskIdSchema.nullable(),
   priority: z.enum([...Priorities, 'newer']),
   repository: z.string(),
-  /** The address of the issue or pull request that it is about; null for a prompt. */
+  /** The URL of the task's issue or pull request. Null for a prompt. */
   issueUrl: z.string().nullable(),
   requires: z.array(z.string()),
   requiresReason: z.string(),
-  /** Whether only PCs with these specialties may take it. Otherwise they are preferred. */
+  /** Whether only PCs with the `requires` specialties may take the task. Otherwise such PCs are merely preferred. */
   requiresExplicit: z.boolean(),
   submitter: peerIdSchema,
-  /** The event on GitHub that started it. Null if a person submitted it. */
+  /** The GitHub event that started the task. Null if a user submitted it. */
   trigger: z.object({ event: z.enum([...TriggerEvents, 'newer']), by: z.string(), at: time }).nullable(),
   createdAt: time,
   leader: peerIdSchema.nullable(),
@@ -96,7 +100,7 @@ export const taskJsonSchema = z.object({
   attempt: z.int(),
   electors: z.array(namedPeerSchema),
   /**
-   * How many times its electorate has changed, and whether the last change had no majority, so that the task may fork.
+   * `number` counts the electorate changes. `forced` means that the last change had no majority, so the task may fork.
    */
   generation: z.object({ number: z.int(), forced: z.boolean() }),
   bids: z.array(bidJsonSchema),
@@ -109,47 +113,58 @@ export const taskJsonSchema = z.object({
     .object({
       branch: z.string(),
       commit: commitIdSchema.nullable(),
-      /** What a person did with the branch in a folder. Absent if it waits for that, or if there is a pull request. */
+      /**
+       * What the user did with the branch in a local folder. Absent while the branch is open, or if there is a pull
+       * request.
+       */
       branchState: z.enum(['merged', 'deleted']).exactOptional(),
       pullRequest: z
         .object({
           number: z.int(),
           url: z.string(),
           state: z.enum(['open', 'closed', 'merged']),
-          /** As the watching peer last saw them. Null if there are none, or nobody watches the repository. */
+          /**
+           * Checks and review as last seen by the watching peer. Null if there are none, or if the repository is not
+           * watched.
+           */
           checks: z.enum(['running', 'passed', 'failed']).nullable(),
           review: z.enum(['approved', 'changes-requested']).nullable(),
-          /** What only a person can do before it is merged. Absent if nothing is known. */
+          /** A user action that is required before the merge. Absent if none is known. */
           waitsFor: z.string().exactOptional(),
-          /** When a PC last saw it on GitHub, if that is long ago: it may have been merged since. Absent if it is not. */
+          /**
+           * When a PC last saw the pull request on GitHub. Present only if that was long ago, so the state may be
+           * stale.
+           */
           unknownSince: time.exactOptional(),
         })
         .nullable(),
       /** Whether the repository's test command passed, or null if none was run. */
       verified: z.boolean().nullable(),
       /**
-       * Why the tests did not pass, if the change is not to blame. `code`: `fails-on-base`, `not-comparable`, `blocked-host`,
-       * `local-service`, `hidden-path`, `missing-program` or `missing-version`.
+       * Why the tests did not pass, if the change is not at fault. `code` is `fails-on-base`, `not-comparable`,
+       * `blocked-host`, `local-service`, `hidden-path`, `missing-program` or `missing-version`.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
-      /** The agent that reviewed it before it was published, and how many remarks it had; null if it failed. */
+      /** The agent review before publishing: the reviewer, and its number of remarks (null if the review failed). */
       secondLook: z.object({ by: z.string(), remarks: z.int().nullable() }).exactOptional(),
     })
     .nullable(),
-  /** What the agent must know to go on. Null if it asks nothing, or was answered. */
+  /** The agent's open question. Null if it asked none, or if the question was answered. */
   question: z.string().nullable(),
-  /** A person has said that nothing more is to be done. */
+  /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),
-  /** The question that it ended with, once somebody has answered. The work goes on as `retriedAs`. */
+  /** The question that the task ended with, once it has been answered. The work continues as `retriedAs`. */
   answered: z.string().exactOptional(),
-  /** Why it waits, as text and as data. */
+  /** Why the task is waiting, as text (`stalled`) and as data (`waiting`). */
   stalled: z.string().nullable(),
   waiting: stallJsonSchema.nullable(),
-  /** A cancel requested at this peer waits for a majority of the electors. `adopt` withdraws it. */
+  /**
+   * Whether a cancel requested at this peer is waiting for a majority of the electors. `adopt` withdraws the request.
+   */
   cancelPending: z.boolean(),
   /**
-   * What `retry` would continue from, until when it is kept, and on which peers. Null if there is nothing. `finished`:
-   * it can be published without running an agent.
+   * The saved work that `retry` would continue from, its expiry, and the peers that hold it. Null if there is none.
+   * `finished` means that it can be published without running an agent.
    */
   keptWork: z.object({ finished: z.boolean(), until: time, peers: z.array(namedPeerSchema) }).nullable(),
   history: z.array(
@@ -162,7 +177,7 @@ export const taskJsonSchema = z.object({
       attempt: z.int().nullable(),
     }),
   ),
-  /** The task ended more than 30 days ago. Only its result is still known, so the empty fields are unknown. */
+  /** Set if the task ended more than 30 days ago. Only its result is retained, so empty fields mean "unknown". */
   pruned: z.literal(true).optional(),
 });
 export type TaskJson = z.infer<typeof taskJsonSchema>;

@@ -1,17 +1,20 @@
 import { oneLine } from '../base/lines.ts';
 import type { TestProblem } from '../protocol/causes.ts';
 
-/** The line for config.json that removes the problem; null if no setting does. */
-export function settingAgainst({ code, subject }: TestProblem): string | null {
+/** Returns the config.json line that fixes the problem, or null if no setting does. */
+export function settingThatFixes({ code, subject }: TestProblem): string | null {
   const list = JSON.stringify([subject]);
   if (code === 'blocked-host' || code === 'local-service') return `"allowHosts": ${list}`;
   return code === 'hidden-path' ? `"allowPaths": ${list}` : null;
 }
 
-/** What happened and how to fix it, as a part of a sentence. The subject may come from an agent, so it stands in code. */
+/**
+ * Describes the problem and its fix as a sentence fragment. The subject may come from an agent, so it is quoted as
+ * inline code.
+ */
 export function testProblemText(problem: TestProblem, pc = 'the PC that did the work'): string {
   const subject = code(problem.subject);
-  const fix = `add ${code(settingAgainst(problem) ?? '')} to config.json`;
+  const fix = `add ${code(settingThatFixes(problem) ?? '')} to config.json`;
   switch (problem.code) {
     case 'blocked-host':
       return `the sandbox blocks ${subject}: ${fix}`;

@@ -1,18 +1,21 @@
-import { issueIn } from '../protocol/values/task-key.ts';
+import { parseIssueKey } from '../protocol/values/task-key.ts';
 import type { TaskJson } from './task-json.ts';
 
-export type Titles = (task: Pick<TaskJson, 'key' | 'title'>) => string;
+export type TitleFormatter = (task: Pick<TaskJson, 'key' | 'title'>) => string;
 
-/** `widgets`; empty for a task without an issue. */
-const nameIn = (key: string): string => issueIn(key)?.repository.split('/')[1] ?? '';
+/** Returns the repository name in a task key, such as `widgets`. Empty for a task without an issue. */
+const repositoryNameOf = (key: string): string => parseIssueKey(key)?.repository.split('/')[1] ?? '';
 
-/** `#7 Fix the greeting`, with the repository's name if the tasks are of several repositories. */
-export function titlesOf(tasks: Iterable<Pick<TaskJson, 'key'>>): Titles {
+/**
+ * Creates a formatter for titles such as `#7 Fix the greeting`. Adds the repository name if the tasks span several
+ * repositories.
+ */
+export function createTitleFormatter(tasks: Iterable<Pick<TaskJson, 'key'>>): TitleFormatter {
   const repositories = new Set<string>();
-  for (const { key } of tasks) repositories.add(nameIn(key));
+  for (const { key } of tasks) repositories.add(repositoryNameOf(key));
   repositories.delete('');
   return ({ key, title }) => {
-    const issue = issueIn(key);
-    return issue === null ? title : `${repositories.size > 1 ? nameIn(key) : ''}#${issue.number} ${title}`;
+    const issue = parseIssueKey(key);
+    return issue === null ? title : `${repositories.size > 1 ? repositoryNameOf(key) : ''}#${issue.number} ${title}`;
   };
 }

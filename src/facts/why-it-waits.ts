@@ -1,57 +1,59 @@
-import { localTime, nameText, printable } from '../base/console-text.ts';
+import { formatLocalTime, sanitizeLine, sanitizeName } from '../base/console-text.ts';
 import type { Cause } from '../protocol/causes.ts';
-import { listed, type StallFacts, stallText } from './cause-text.ts';
+import { joinWords, type StallInfo, stallText } from './cause-text.ts';
 import type { TaskJson } from './task-json.ts';
 
-/** What is missing on each PC, and the fix. In short, several PCs with the same reason are counted and not named. */
-export function waitText(waiting: StallFacts, isShort = false): string {
-  if (waiting.type === 'unreachable') return stallText(waiting, localTime);
+/**
+ * Describes what each PC lacks and how to fix it. With `isShort`, PCs that share a reason are counted instead of named.
+ */
+export function waitText(waiting: StallInfo, isShort = false): string {
+  if (waiting.type === 'unreachable') return stallText(waiting, formatLocalTime);
   const declined = waiting.declined.map((group) => ({
     ...group,
-    names: isShort && group.count > 1 ? [] : group.names.map(nameText),
+    names: isShort && group.count > 1 ? [] : group.names.map(sanitizeName),
   }));
-  return printable(stallText({ ...waiting, declined }, localTime));
+  return sanitizeLine(stallText({ ...waiting, declined }, formatLocalTime));
 }
 
 /**
- * These end without a person: soon, or when other work, a usage limit or the day ends. `other` and `newer` are
- * listed because nobody can tell what they need.
+ * Causes that clear without user action: soon, or when other work, a usage limit or the day ends. `other` and `newer`
+ * are included because their fix is unknown.
  */
-const ending: readonly Cause['code'][] = [
+const transientCauses: readonly Cause['code'][] = [
   ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full'] as const),
   ...(['busy', 'draining', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'other', 'newer'] as const),
 ];
 
-/** Whether the cause lasts until a person does something about it. */
-export const needsPerson = ({ code }: Cause): boolean => !ending.includes(code);
+/** Whether the cause persists until a user acts. */
+export const needsUserAction = ({ code }: Cause): boolean => !transientCauses.includes(code);
 
-/** Whether the task goes on only after a person has done something. */
-export function waitsForPerson({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
+/** Whether the task can continue only after a user acts. */
+export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
   if (waiting?.type !== 'declined') return waiting !== null;
   return (
     waiting.declined.length > 0 &&
-    waiting.declined.every(({ why, until }) => needsPerson(why) && (why.code !== 'paused' || until === null))
+    waiting.declined.every(({ why, until }) => needsUserAction(why) && (why.code !== 'paused' || until === null))
   );
 }
 
-/** Why a task waits and how to fix it; null if it does not wait. */
-export function whyItWaits({ id, requires, waiting, electors }: TaskJson): string | null {
+/** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
+export function explainWait({ id, requires, waiting, electors }: TaskJson): string | null {
   if (waiting === null) return null;
-  const why = waitText(waiting);
-  const short = id.slice(0, 8);
+  const reason = waitText(waiting);
+  const shortId = id.slice(0, 8);
   if (waiting.type === 'unreachable') {
-    // The survivor of two electors takes over without a person.
+    // With two electors, the survivor takes over automatically.
     const isPair = waiting.electors === 2 && waiting.unreachable === 1;
-    if (isPair) return `${why}; the other continues alone soon`;
-    const missing = electors.filter(({ reachable }) => !reachable).map(({ name }) => nameText(name));
-    const adopt = `if ${waiting.unreachable === 1 ? 'it is' : 'they are'} gone for good: \`peer adopt ${short}\``;
-    return missing.length === 0
-      ? `${why}; ${adopt}`
-      : `${why}: start the peer on ${listed(missing, 'or')}, or ${adopt}`;
+    if (isPair) return `${reason}; the other continues alone soon`;
+    const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
+    const adoptHint = `if ${waiting.unreachable === 1 ? 'it is' : 'they are'} gone for good: \`peer adopt ${shortId}\``;
+    return unreachableNames.length === 0
+      ? `${reason}; ${adoptHint}`
+      : `${reason}: start the peer on ${joinWords(unreachableNames, 'or')}, or ${adoptHint}`;
   }
-  // Groups are sorted by how little is missing. If the first lacks a specialty, no PC offers all of them.
+  // Groups are sorted by fewest missing specialties. If even the first group lacks one, no PC offers all of them.
   const isOfferedNowhere = waiting.declined[0]?.why.code === 'requires';
-  if (!isOfferedNowhere) return why;
-  const offer = `\`peer start --specialties ${requires.join(',')}\` on one of them`;
-  return `${why}: start a PC that does, or ${offer}; \`peer cancel ${short}\` gives the task up`;
+  if (!isOfferedNowhere) return reason;
+  const specialtiesHint = `\`peer start --specialties ${requires.join(',')}\` on one of them`;
+  return `${reason}: start a PC that does, or ${specialtiesHint}; \`peer cancel ${shortId}\` gives the task up`;
 }

@@ -1,22 +1,26 @@
 import { realpath, stat } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
-import { allEnded } from '../base/all-ended.ts';
-import { branchOf, type Repository, repositoryText, type Task } from '../protocol/record.ts';
+import { awaitAll } from '../base/all-ended.ts';
+import { formatRepository, type Repository, resultBranchOf, type Task } from '../protocol/record.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { workRef } from './bundle.ts';
-import { withoutLfs } from './commit/checks/lfs.ts';
+import { lfsDisabledConfig } from './commit/checks/lfs.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { markUnmodified } from './commit/staging/unmodified.ts';
 import { WorkspaceError } from './errors.ts';
-import { type GitRemote, git, quietFetch, redact } from './git.ts';
+import { type GitRemote, git, quietFetchArgs, redact } from './git.ts';
 import type { Base } from './mirror.ts';
 
-/** For git commands in a clone that no agent has touched. */
-export const inClone = (clone: string, signal: AbortSignal) => ({ cwd: clone, gitDir: join(clone, '.git'), signal });
+/** Returns git options for a clone. Use them only in a clone that no agent has touched. */
+export const cloneGitOptions = (clone: string, signal: AbortSignal) => ({
+  cwd: clone,
+  gitDir: join(clone, '.git'),
+  signal,
+});
 
-/** The name that `git clone` would give the folder, without characters that some tools take for something else. */
-export const nameOf = (repository: Repository): string =>
-  basename(repositoryText(repository).replace(/\/?\.git\/?$/, ''))
+/** Returns the folder name that `git clone` would use, without characters that some tools treat specially. */
+export const cloneFolderName = (repository: Repository): string =>
+  basename(formatRepository(repository).replace(/\/?\.git\/?$/, ''))
     .replaceAll(/[^\w.-]+/g, '-')
     .replace(/^[.-]+/, '')
     .slice(0, 100) || 'repository';
@@ -29,13 +33,13 @@ export async function checkOutSaved(
   commit: CommitId,
   signal: AbortSignal,
 ) {
-  const own = inClone(clone, signal);
-  await git([...quietFetch, '--', savedDir, workRef], own);
-  await git(['checkout', '--quiet', '--no-track', '-B', branchOf(task), commit], own);
-  await markUnmodified(clone, own);
+  const gitOptions = cloneGitOptions(clone, signal);
+  await git([...quietFetchArgs, '--', savedDir, workRef], gitOptions);
+  await git(['checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), commit], gitOptions);
+  await markUnmodified(clone, gitOptions);
 }
 
-export interface CloneFor {
+export interface AgentCloneOptions {
   readonly task: Task;
   readonly remote: GitRemote;
   readonly identity: GitIdentity;
@@ -43,21 +47,21 @@ export interface CloneFor {
 }
 
 /**
- * Clones a mirror, without its files. `--shared` refers to the mirror's objects by path and copies none. A normal local
- * clone would be as fast, but it uses hard links: an agent that writes to an object in its clone would change every
- * later clone.
+ * Clones a mirror without checking out files. `--shared` refers to the mirror's objects by path and copies none. A
+ * normal local clone is as fast but uses hard links, so an agent that overwrote an object would corrupt every later
+ * clone.
  */
 export async function cloneMirror(
   clone: string,
   mirrorDir: string,
   signal: AbortSignal,
-  own: Readonly<Record<string, string>> = {},
+  extraConfig: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const settings = {
-    // The agent must not push. Only the peer does, when the leader has granted it.
+    // The agent must not push. Only the peer pushes, with a grant from the leader.
     'remote.origin.pushurl': 'pushing-is-done-by-the-peer',
-    ...withoutLfs,
-    ...own,
+    ...lfsDisabledConfig,
+    ...extraConfig,
   };
   const options = Object.entries(settings).map(([key, value]) => `--config=${key}=${value}`);
   await git(['clone', '--quiet', '--shared', '--no-checkout', '--template=', ...options, '--', mirrorDir, clone], {
@@ -65,8 +69,12 @@ export async function cloneMirror(
   });
 }
 
-/** The clone of an agent that works on a task, without its files. */
-export async function cloneFor(clone: string, mirrorDir: string, { identity, signal }: CloneFor): Promise<void> {
+/** Creates an agent's clone with its git identity, without checking out files. */
+export async function createAgentClone(
+  clone: string,
+  mirrorDir: string,
+  { identity, signal }: AgentCloneOptions,
+): Promise<void> {
   await cloneMirror(clone, mirrorDir, signal, {
     'user.name': identity.name,
     'user.email': identity.email,
@@ -74,21 +82,29 @@ export async function cloneFor(clone: string, mirrorDir: string, { identity, sig
   });
 }
 
-/** Checks out the files in a new clone, on the branch of the task. */
-export async function checkOutBase(clone: string, base: Base, { task, remote, signal }: CloneFor): Promise<void> {
-  const own = inClone(clone, signal);
-  await allEnded([
-    // `git clone` has set this URL to the path of the mirror.
-    git(['config', 'remote.origin.url', redact(remote.url)], own),
-    // With as many workers as cores, which git uses only for more than 100 files.
-    git(['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', branchOf(task), base.commit], own),
+/** Checks out the base commit in a new clone, on the task's branch. */
+export async function checkOutBase(
+  clone: string,
+  base: Base,
+  { task, remote, signal }: AgentCloneOptions,
+): Promise<void> {
+  const gitOptions = cloneGitOptions(clone, signal);
+  await awaitAll([
+    // Restore the real URL: `git clone` set it to the mirror's path.
+    git(['config', 'remote.origin.url', redact(remote.url)], gitOptions),
+    // Check out with one worker per core. git does this only for more than 100 files.
+    git(
+      ['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), base.commit],
+      gitOptions,
+    ),
   ]);
 }
 
 /**
- * Returns the task's folder in the clone. @throws WorkspaceError if it does not exist, or is a link out of the clone.
+ * Returns the task's folder in the clone.
+ * @throws WorkspaceError if the folder does not exist, or is a symlink that leads out of the clone.
  */
-export async function folderIn(clone: string, path: string | null): Promise<string> {
+export async function resolveTaskFolder(clone: string, path: string | null): Promise<string> {
   if (path === null) return clone;
   const root = await realpath(clone);
   const folder = await realpath(join(root, path)).catch(() => null);

@@ -1,29 +1,29 @@
 export type WorkspaceErrorCode =
   | 'empty-repository'
-  /** A folder on this PC, whose objects git cannot read. */
+  /** The repository is a local folder, and git cannot read its objects. */
   | 'damaged-repository'
   | 'no-default-branch'
   | 'no-such-branch'
   | 'no-such-folder'
-  /** The task's branch belongs to somebody else, or another branch's name is in its way. */
+  /** The task's branch belongs to someone else, or its name conflicts with another branch. */
   | 'branch-taken'
   /** The agent's repository cannot be read. */
   | 'bad-result'
-  /** The history of the base was replaced meanwhile, and the work conflicts with the new one. */
+  /** The base branch was rewritten during the attempt, and the work conflicts with the new history. */
   | 'base-rewritten'
-  /** The work changes only workflows, which needs a person's permission. */
+  /** The work changes only CI workflows, which needs the user's permission. */
   | 'only-workflows'
   /** The unfinished work contains a secret, so it must stay on this PC. */
   | 'has-secret'
-  /** The work is larger than a checkpoint may be. */
+  /** The work exceeds the size limit for a checkpoint. */
   | 'too-large'
   /** The saved work of an earlier attempt is damaged. */
   | 'bad-checkpoint'
   | 'no-space'
-  /** This PC's copy of the repository is damaged, and cannot be replaced while another attempt works with it. */
+  /** The local mirror is corrupt, and cannot be replaced while another attempt uses it. */
   | 'mirror-in-use';
 
-/** Why a workspace could not be created, or its work not published. */
+/** Thrown when a workspace cannot be created or its work cannot be published. */
 export class WorkspaceError extends Error {
   override readonly name = 'WorkspaceError';
   readonly code: WorkspaceErrorCode;

@@ -1,12 +1,12 @@
 import type { CommitId } from '../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from './git.ts';
 
-/** What git prints, without white space at the ends. */
-export const line = async (args: readonly string[], options: GitOptions): Promise<string> =>
+/** Runs git and returns its trimmed stdout. */
+export const gitOutput = async (args: readonly string[], options: GitOptions): Promise<string> =>
   (await git(args, options)).stdout.trim();
 
-/** What a command has found; null for exit code 1, which means that there is nothing. */
-export async function found(args: readonly string[], options: GitOptions): Promise<string | null> {
+/** Runs git and returns its stdout, or null on exit code 1 (no match). */
+export async function gitOutputOrNull(args: readonly string[], options: GitOptions): Promise<string | null> {
   try {
     return (await git(args, options)).stdout;
   } catch (error) {
@@ -15,9 +15,9 @@ export async function found(args: readonly string[], options: GitOptions): Promi
   }
 }
 
-/** Runs a git command that answers a question: exit code 0 means yes, and 1 means no. */
-export const holds = async (args: readonly string[], options: GitOptions): Promise<boolean> =>
-  (await found(args, options)) !== null;
+/** Runs a git predicate such as `merge-base --is-ancestor`. Returns true for exit code 0 and false for exit code 1. */
+export const gitSucceeds = async (args: readonly string[], options: GitOptions): Promise<boolean> =>
+  (await gitOutputOrNull(args, options)) !== null;
 
 export async function hasCommit(commit: CommitId, options: GitOptions): Promise<boolean> {
   try {
@@ -29,6 +29,6 @@ export async function hasCommit(commit: CommitId, options: GitOptions): Promise<
   }
 }
 
-/** The format in which git reads and writes lists of names with `-z`. */
-export const joined = (paths: readonly string[]): string => paths.map((path) => `${path}\0`).join('');
-export const separated = (text: string): readonly string[] => text.split('\0').filter((path) => path !== '');
+/** Formats paths as the NUL-terminated list that git uses with `-z`. */
+export const joinNul = (paths: readonly string[]): string => paths.map((path) => `${path}\0`).join('');
+export const splitNul = (text: string): readonly string[] => text.split('\0').filter((path) => path !== '');

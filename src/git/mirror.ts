@@ -4,124 +4,141 @@ import { mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import { WorkspaceError } from './errors.ts';
-import { GitError, type GitRemote, git, quietFetch } from './git.ts';
-import { hasCommit, holds } from './git-answers.ts';
+import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
+import { gitSucceeds, hasCommit } from './git-answers.ts';
 import { checkDisk, checkSpace, type FreeBytes, freeBytesOf, historyBytes } from './space.ts';
 
-/** Where the work starts. */
+/** The branch and commit that the work starts from. */
 export interface Base {
   readonly branch: string;
   readonly commit: CommitId;
 }
 
-/** A bare repository with the remote's branches and tags. Until `release` it is neither removed nor replaced. */
-export interface Borrowed {
+/**
+ * A reference to a mirror: a bare repository with the remote's branches and tags. The mirror is not removed or replaced
+ * until `release` is called.
+ */
+export interface MirrorHandle {
   readonly dir: string;
   readonly release: () => void;
 }
 
-export interface Mirror extends Borrowed {
+export interface Mirror extends MirrorHandle {
   readonly base: Base;
-  /** Each branch with its last commit. */
+  /** Maps each branch name to its tip. */
   readonly branches: ReadonlyMap<string, CommitId>;
 }
 
-/** The next task in the repository would only have to fetch it again. */
-const keptForMs = 90 * 24 * 3_600_000;
+/** How long an unused mirror is kept. The period is long because the next task would have to fetch everything again. */
+const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
 
 /**
- * A bare copy of every repository that agents have worked on: `mirrors/<hash of its URL>`. Only fetches write to it,
- * one at a time. Clones use the mirror's objects, so these are packed from time to time, but never removed.
+ * Manages a bare mirror of every repository that agents have worked on, in `mirrors/<hash of the URL>`. Only fetches
+ * write to a mirror, one at a time. Clones share the mirror's objects, so objects are repacked occasionally but never
+ * pruned.
  */
 export class Mirrors {
   readonly #folder: string;
   readonly #freeBytes: FreeBytes;
   readonly #queues = new Map<string, Promise<unknown>>();
-  /** How many borrowers each mirror has. */
-  readonly #lent = new Map<string, number>();
-  /** Mirrors that are free of files left by killed git processes. */
-  readonly #tidied = new Set<string>();
+  /** Number of active references to each mirror. */
+  readonly #refCounts = new Map<string, number>();
+  /** Mirrors already cleaned of files left by killed git processes. */
+  readonly #cleaned = new Set<string>();
 
   constructor(home: string, freeBytes = freeBytesOf) {
     this.#folder = join(home, 'mirrors');
     this.#freeBytes = freeBytes;
   }
 
-  /** The path of the mirror with that folder name. */
-  named(name: string): string {
+  /** Returns the path of the mirror with this folder name. */
+  pathOf(name: string): string {
     return join(this.#folder, name);
   }
 
   has(url: string): boolean {
-    return existsSync(this.#dir(url));
+    return existsSync(this.#dirOf(url));
   }
 
-  /** Fetches, and lends the mirror. `base` null means the default branch. @throws GitError and WorkspaceError. */
+  /**
+   * Fetches the remote and acquires its mirror. A null `base` means the default branch.
+   *
+   * @throws GitError and WorkspaceError.
+   */
   refresh(remote: GitRemote, base: string | null, signal: AbortSignal): Promise<Mirror> {
-    const dir = this.#dir(remote.url);
-    return this.#inTurn(dir, async () => {
+    const dir = this.#dirOf(remote.url);
+    return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
-      const known = base ?? remote.defaultBranch ?? null;
-      const usual = known === null ? await defaultBase(remote, signal) : null;
-      await this.#bringUpToDate(dir, remote, usual, signal);
-      if (base !== null && isPullHead.test(base)) await fetchPull(dir, remote, base, signal);
-      const branches = await branchesIn(dir);
-      const branch = known ?? usual?.branch ?? '';
+      const branchName = base ?? remote.defaultBranch ?? null;
+      const remoteDefault = branchName === null ? await readDefaultBase(remote, signal) : null;
+      await this.#updateOrCreate(dir, remote, remoteDefault, signal);
+      if (base !== null && pullHeadPattern.test(base)) await fetchPull(dir, remote, base, signal);
+      const branches = await listBranches(dir);
+      const branch = branchName ?? remoteDefault?.branch ?? '';
       const commit = branches.get(branch);
-      if (commit === undefined) throw base === null && branches.size > 0 ? noDefault() : noBranch(branch, branches);
-      return { dir, base: { branch, commit }, branches, release: this.#lend(dir) };
+      if (commit === undefined)
+        throw base === null && branches.size > 0 ? noDefaultBranchError() : missingBranchError(branch, branches);
+      return { dir, base: { branch, commit }, branches, release: this.#retain(dir) };
     });
   }
 
-  /** Fetches, and lends the mirror to a caller that knows its commit. @throws GitError and WorkspaceError. */
-  borrow(remote: GitRemote, signal: AbortSignal): Promise<Borrowed> {
-    const dir = this.#dir(remote.url);
-    return this.#inTurn(dir, async () => {
+  /**
+   * Like `refresh`, but resolves no base branch, because the caller already knows its commit.
+   *
+   * @throws GitError and WorkspaceError.
+   */
+  acquire(remote: GitRemote, signal: AbortSignal): Promise<MirrorHandle> {
+    const dir = this.#dirOf(remote.url);
+    return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
-      await this.#bringUpToDate(dir, remote, null, signal);
-      return { dir, release: this.#lend(dir) };
+      await this.#updateOrCreate(dir, remote, null, signal);
+      return { dir, release: this.#retain(dir) };
     });
   }
 
   /** Removes a mirror that cannot be cloned, unless it is in use. */
   discard(url: string): Promise<void> {
-    const dir = this.#dir(url);
-    return this.#inTurn(dir, async () => {
-      if (!this.#isLent(dir)) await rm(dir, { recursive: true, force: true });
+    const dir = this.#dirOf(url);
+    return this.#runExclusive(dir, async () => {
+      if (!this.#isInUse(dir)) await rm(dir, { recursive: true, force: true });
     });
   }
 
-  /** Removes the mirrors that have not been used for months. No kept folder is that old. */
+  /**
+   * Removes mirrors that have been unused for 90 days. Retained workspaces, which share their objects, expire much
+   * earlier.
+   */
   async prune(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const dir = join(this.#folder, name);
-      await this.#inTurn(dir, async () => {
-        const isOld = Date.now() - (await stat(dir)).mtimeMs > keptForMs;
-        if (isOld && !this.#isLent(dir)) await rm(dir, { recursive: true, force: true });
+      await this.#runExclusive(dir, async () => {
+        const isExpired = Date.now() - (await stat(dir)).mtimeMs > unusedMirrorTtlMs;
+        if (isExpired && !this.#isInUse(dir)) await rm(dir, { recursive: true, force: true });
       });
     }
   }
 
-  /** Finds out whether git failed because of the disk: see `checkDisk`. */
+  /** Throws if the disk is full or not writable. Call this after a git failure: see `checkDisk`. */
   checkDisk(): Promise<void> {
     return checkDisk(this.#folder, this.#freeBytes);
   }
 
-  #lend(dir: string): () => void {
-    const change = (by: number): void => void this.#lent.set(dir, (this.#lent.get(dir) ?? 0) + by);
-    change(1);
-    let isBack = false;
+  #retain(dir: string): () => void {
+    const adjustRefCount = (delta: number): void =>
+      void this.#refCounts.set(dir, (this.#refCounts.get(dir) ?? 0) + delta);
+    adjustRefCount(1);
+    let isReleased = false;
     return () => {
-      if (!isBack) change(-1);
-      isBack = true;
+      if (!isReleased) adjustRefCount(-1);
+      isReleased = true;
     };
   }
 
-  #isLent(dir: string): boolean {
-    return (this.#lent.get(dir) ?? 0) > 0;
+  #isInUse(dir: string): boolean {
+    return (this.#refCounts.get(dir) ?? 0) > 0;
   }
 
-  #inTurn<T>(dir: string, action: () => Promise<T>): Promise<T> {
+  #runExclusive<T>(dir: string, action: () => Promise<T>): Promise<T> {
     const result = (this.#queues.get(dir) ?? Promise.resolve()).then(action);
     this.#queues.set(
       dir,
@@ -130,13 +147,16 @@ export class Mirrors {
     return result;
   }
 
-  /** `known` is any commit of the remote, if the caller already knows one. Its id shows which hash function to use. */
-  async #bringUpToDate(dir: string, remote: GitRemote, known: Base | null, signal: AbortSignal): Promise<void> {
+  /**
+   * Updates or creates the mirror. `knownBase` is any commit of the remote, if the caller has one. The length of its id
+   * selects the hash algorithm.
+   */
+  async #updateOrCreate(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     await checkSpace(this.#folder, 0, this.#freeBytes);
     try {
       if (!existsSync(dir) || !(await this.#update(dir, remote, signal)))
-        await this.#create(dir, remote, known, signal);
+        await this.#create(dir, remote, knownBase, signal);
     } catch (error) {
       await this.checkDisk();
       throw error;
@@ -145,92 +165,96 @@ export class Mirrors {
   }
 
   /**
-   * Fetches into an existing mirror. Returns false if the mirror seems to be damaged, for example by a power cut. The
-   * caller then creates a new one, which costs only a fetch.
+   * Fetches into an existing mirror. Returns false if the mirror seems corrupt, for example after a power failure. The
+   * caller then recreates the mirror.
    */
   async #update(dir: string, remote: GitRemote, signal: AbortSignal): Promise<boolean> {
     await utimes(dir, new Date(), new Date());
-    await this.#tidy(dir);
-    if (!this.#isLent(dir)) await packIfNeeded(dir, signal);
-    const fetched = async (): Promise<boolean> => {
+    await this.#removeStaleFiles(dir);
+    if (!this.#isInUse(dir)) await repackIfNeeded(dir, signal);
+    const tryFetch = async (): Promise<boolean> => {
       try {
         await fetchAll(dir, remote, signal);
         return true;
       } catch (error) {
-        this.#tidied.delete(dir);
+        this.#cleaned.delete(dir);
         if (error instanceof GitError && error.code === 'failed') return false;
         throw error;
       }
     };
-    // If the connection broke for a moment, only the second fetch can tell. It costs less than all of the history.
-    return (await fetched()) || fetched();
+    // Retry once: the failure may be a dropped connection, and a retry is cheaper than fetching the whole history.
+    return (await tryFetch()) || tryFetch();
   }
 
-  /** The mirror gets its name only once it is complete, so an interrupted fetch leaves none. */
-  async #create(dir: string, remote: GitRemote, known: Base | null, signal: AbortSignal): Promise<void> {
-    if (this.#isLent(dir)) {
+  /** Fetches into a temporary folder and then renames it, so that an interrupted fetch leaves no partial mirror. */
+  async #create(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
+    if (this.#isInUse(dir)) {
       throw new WorkspaceError(
         'mirror-in-use',
         'the copy of the repository on this PC is damaged, and another attempt still uses it: try later',
       );
     }
-    const unfinished = `${dir}.new`;
-    const fill = async (like: CommitId | null): Promise<void> => {
-      await rm(unfinished, { recursive: true, force: true });
-      await initBare(unfinished, like);
-      await fetchAll(unfinished, remote, signal);
+    const tempDir = `${dir}.new`;
+    const initAndFetch = async (sampleCommit: CommitId | null): Promise<void> => {
+      await rm(tempDir, { recursive: true, force: true });
+      await initBare(tempDir, sampleCommit);
+      await fetchAll(tempDir, remote, signal);
     };
     const isFailure = (error: unknown): error is GitError => error instanceof GitError && error.code === 'failed';
-    // A forge that names the default branch probably uses SHA-1. So one question less is needed.
-    const isGuess = known === null && remote.defaultBranch !== undefined;
-    await fill(isGuess ? null : (known?.commit ?? (await anyCommit(remote, signal))))
+    // If a forge reported the default branch, assume SHA-1. This saves a `git ls-remote` call.
+    const assumesSha1 = knownBase === null && remote.defaultBranch !== undefined;
+    await initAndFetch(assumesSha1 ? null : (knownBase?.commit ?? (await findAnyRemoteCommit(remote, signal))))
       .catch(async (error: unknown) => {
-        if (!isGuess || !isFailure(error)) throw error;
-        await fill(await anyCommit(remote, signal));
+        if (!assumesSha1 || !isFailure(error)) throw error;
+        await initAndFetch(await findAnyRemoteCommit(remote, signal));
       })
       .catch((error: unknown) => {
-        throw isFailure(error) ? fromOutside(error, remote) : error;
+        throw isFailure(error) ? toInitialFetchError(error, remote) : error;
       });
     await rm(dir, { recursive: true, force: true });
-    await rename(unfinished, dir);
-    this.#tidied.add(dir);
+    await rename(tempDir, dir);
+    this.#cleaned.add(dir);
   }
 
   /**
-   * Removes the locks and temporary files of killed git processes. No other process uses this home, so all of them are
-   * stale.
+   * Removes the locks and temporary files of killed git processes. All such files are stale, because no other process
+   * uses this state folder.
    */
-  async #tidy(dir: string): Promise<void> {
-    if (this.#tidied.has(dir)) return;
+  async #removeStaleFiles(dir: string): Promise<void> {
+    if (this.#cleaned.has(dir)) return;
     for (const path of await readdir(dir, { recursive: true })) {
       if (/\.lock$|(^|\/)tmp_(pack|idx|obj|rev)_[^/]*$/.test(path)) await rm(join(dir, path), { force: true });
     }
-    this.#tidied.add(dir);
+    this.#cleaned.add(dir);
   }
 
-  #dir(url: string): string {
+  #dirOf(url: string): string {
     return join(this.#folder, createHash('sha256').update(url).digest('hex').slice(0, 24));
   }
 }
 
-/** The branch that the remote's HEAD names, and its last commit. @throws WorkspaceError if there is none. */
-export async function defaultBase(remote: GitRemote, signal: AbortSignal): Promise<Base> {
+/**
+ * Returns the remote's default branch and its tip.
+ *
+ * @throws WorkspaceError if there is none.
+ */
+export async function readDefaultBase(remote: GitRemote, signal: AbortSignal): Promise<Base> {
   const { stdout } = await git(['ls-remote', '--symref', '--', remote.url, 'HEAD', 'refs/heads/*'], { remote, signal });
   const branch = /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(stdout)?.[1];
-  const line = stdout.split('\n').find((one) => one.endsWith(`\trefs/heads/${branch}`));
-  if (branch !== undefined && line !== undefined) return { branch, commit: commitIn(line) };
-  if (!stdout.includes('\trefs/heads/')) throw emptyRepository();
-  throw noDefault();
+  const line = stdout.split('\n').find((candidate) => candidate.endsWith(`\trefs/heads/${branch}`));
+  if (branch !== undefined && line !== undefined) return { branch, commit: parseLeadingCommit(line) };
+  if (!stdout.includes('\trefs/heads/')) throw emptyRepositoryError();
+  throw noDefaultBranchError();
 }
 
-const noDefault = (): WorkspaceError =>
+const noDefaultBranchError = (): WorkspaceError =>
   new WorkspaceError('no-default-branch', 'the repository has no default branch: name one with --base');
 
 /**
- * Explains why a fetch into a new mirror failed. The new mirror cannot be damaged, so the connection broke, or the
- * fetched folder is damaged.
+ * Converts a failed first fetch into a specific error. A new mirror cannot be corrupt, so either the connection failed
+ * or the local source repository is corrupt.
  */
-function fromOutside({ message, stderr, exitCode }: GitError, { url }: GitRemote): Error {
+function toInitialFetchError({ message, stderr, exitCode }: GitError, { url }: GitRemote): Error {
   if (!isAbsolute(url)) return new GitError('network', message, stderr, exitCode);
   return new WorkspaceError(
     'damaged-repository',
@@ -238,68 +262,72 @@ function fromOutside({ message, stderr, exitCode }: GitError, { url }: GitRemote
   );
 }
 
-/** GitHub shows the branch of every pull request under this name, also if it is in a fork. */
-const isPullHead = /^pull\/\d+\/head$/;
+/** Matches the ref under which GitHub exposes a pull request's head, even if the branch is in a fork. */
+const pullHeadPattern = /^pull\/\d+\/head$/;
 
-/** The next fetch of all branches removes it again. */
+/** Fetches a pull request's head as a local branch. The next full fetch prunes that branch. */
 async function fetchPull(dir: string, remote: GitRemote, name: string, signal: AbortSignal): Promise<void> {
-  const args = [...quietFetch, '--', remote.url, `+refs/${name}:refs/heads/${name}`];
+  const args = [...quietFetchArgs, '--', remote.url, `+refs/${name}:refs/heads/${name}`];
   await git(args, { gitDir: dir, remote, signal });
 }
 
 /**
- * Fetches a commit that the mirror may lack because it was removed from its branch. Most servers still have it for a
- * while, and saved work can only be unpacked on top of its base.
+ * Tries to fetch a commit that is no longer on its branch. Saved work can only be unpacked on top of its base, and most
+ * servers keep unreachable commits for a while.
  */
 export async function fetchCommit(dir: string, remote: GitRemote, commit: CommitId, signal: AbortSignal) {
   if (await hasCommit(commit, { gitDir: dir, signal })) return;
-  await git([...quietFetch, '--', remote.url, commit], { gitDir: dir, remote, signal }).catch(() => {});
+  await git([...quietFetchArgs, '--', remote.url, commit], { gitDir: dir, remote, signal }).catch(() => {});
 }
 
-const AllRefs = ['+refs/heads/*:refs/heads/*', '+refs/tags/*:refs/tags/*'];
+const allRefspecs = ['+refs/heads/*:refs/heads/*', '+refs/tags/*:refs/tags/*'];
 
-/** As `git gc --auto`: about 6,700 files with one object each, counted in one of the 256 folders, or 50 packs. */
-const mostLoosePerFolder = 27;
-const mostPacks = 50;
+/** The thresholds of `git gc --auto`: about 6,700 loose objects (sampled in one of the 256 folders), or 50 packs. */
+const maxLoosePerFolder = 27;
+const maxPacks = 50;
 
 /**
- * Every fetch adds files. After thousands of them, git would be slow, and the disk could run out of inodes. Keeps all
- * objects, because kept folders may use some that no branch has any more. No other process may read the repository.
+ * Repacks the mirror once it has too many files, which would slow git down and could exhaust inodes. Keeps unreachable
+ * objects, because retained workspaces may need them. No other process may read the mirror meanwhile.
  */
-async function packIfNeeded(gitDir: string, signal: AbortSignal): Promise<void> {
+async function repackIfNeeded(gitDir: string, signal: AbortSignal): Promise<void> {
   const objects = join(gitDir, 'objects');
-  const [loose, packs] = [await namesIn(join(objects, '17')), await namesIn(join(objects, 'pack'))];
-  const isFine =
-    loose.length <= mostLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= mostPacks;
-  if (isFine) return;
-  // Without a pack, the second command would leave out the objects that no branch has any more.
+  const [loose, packs] = [await readdirOrEmpty(join(objects, '17')), await readdirOrEmpty(join(objects, 'pack'))];
+  const isWithinLimits =
+    loose.length <= maxLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= maxPacks;
+  if (isWithinLimits) return;
+  // Make sure that a pack exists first. Otherwise the second command would skip unreachable objects.
   await git(['repack', '-d', '--quiet'], { gitDir, signal });
   await git(['repack', '-a', '-d', '-k', '--quiet'], { gitDir, signal });
   await git(['pack-refs', '--all'], { gitDir, signal });
 }
 
-const namesIn = (folder: string): Promise<readonly string[]> => readdir(folder).catch(() => []);
+const readdirOrEmpty = (folder: string): Promise<readonly string[]> => readdir(folder).catch(() => []);
 
-/** Creates a bare repository with the hash function of this commit's id, SHA-1 or SHA-256. Null means SHA-1. */
-export async function initBare(dir: string, like: CommitId | null): Promise<void> {
-  const format = like?.length === 64 ? 'sha256' : 'sha1';
+/** Creates a bare repository with the same hash algorithm as `sampleCommit`: SHA-1 or SHA-256. Null means SHA-1. */
+export async function initBare(dir: string, sampleCommit: CommitId | null): Promise<void> {
+  const format = sampleCommit?.length === 64 ? 'sha256' : 'sha1';
   await git(['init', '--quiet', '--bare', '--template=', `--object-format=${format}`, '--', dir]);
 }
 
-async function anyCommit(remote: GitRemote, signal: AbortSignal): Promise<CommitId> {
+async function findAnyRemoteCommit(remote: GitRemote, signal: AbortSignal): Promise<CommitId> {
   const { stdout } = await git(['ls-remote', '--heads', '--', remote.url], { remote, signal });
-  const first = commitIdSchema.safeParse(stdout.split('\t')[0]);
-  if (!first.success) throw emptyRepository();
-  return first.data;
+  const parsed = commitIdSchema.safeParse(stdout.split('\t')[0]);
+  if (!parsed.success) throw emptyRepositoryError();
+  return parsed.data;
 }
 
-const emptyRepository = (): WorkspaceError =>
+const emptyRepositoryError = (): WorkspaceError =>
   new WorkspaceError('empty-repository', 'the repository is empty: push a first commit to it');
 
-/** @throws GitError, with the code `failed` only if the remote answers other requests. */
+/**
+ * Fetches all branches and tags.
+ *
+ * @throws GitError. The code is `failed` only if the remote is otherwise reachable.
+ */
 async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Promise<void> {
   // If the remote is shallow, the mirror becomes shallow too.
-  const args = [...quietFetch, '--prune', '--update-shallow', '--', remote.url, ...AllRefs];
+  const args = [...quietFetchArgs, '--prune', '--update-shallow', '--', remote.url, ...allRefspecs];
   try {
     await git(args, { gitDir: dir, remote, signal, timeoutMs: 60 * 60_000 });
   } catch (error) {
@@ -309,17 +337,19 @@ async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Pr
   }
 }
 
-async function branchesIn(dir: string): Promise<ReadonlyMap<string, CommitId>> {
+async function listBranches(dir: string): Promise<ReadonlyMap<string, CommitId>> {
   const format = '--format=%(objectname) %(refname:lstrip=2)';
   const { stdout } = await git(['for-each-ref', format, 'refs/heads/'], { gitDir: dir });
   const lines = stdout.split('\n').filter((line) => line !== '');
-  return new Map(lines.map((line) => [line.slice(line.indexOf(' ') + 1), commitIn(line)]));
+  return new Map(lines.map((line) => [line.slice(line.indexOf(' ') + 1), parseLeadingCommit(line)]));
 }
 
-export const hasBranch = ({ dir: gitDir }: Borrowed, branch: string, signal: AbortSignal): Promise<boolean> =>
-  holds(['show-ref', '--verify', '--quiet', `refs/heads/${branch}`], { gitDir, signal });
+export const hasBranch = ({ dir: gitDir }: MirrorHandle, branch: string, signal: AbortSignal): Promise<boolean> =>
+  gitSucceeds(['show-ref', '--verify', '--quiet', `refs/heads/${branch}`], { gitDir, signal });
 
-const commitIn = (line: string): CommitId => commitIdSchema.parse(line.split(/\s/, 1)[0]);
+const parseLeadingCommit = (line: string): CommitId => commitIdSchema.parse(line.split(/\s/, 1)[0]);
 
-const noBranch = (branch: string, { size }: ReadonlyMap<string, CommitId>): WorkspaceError =>
-  size === 0 ? emptyRepository() : new WorkspaceError('no-such-branch', `the repository has no branch \`${branch}\``);
+const missingBranchError = (branch: string, { size }: ReadonlyMap<string, CommitId>): WorkspaceError =>
+  size === 0
+    ? emptyRepositoryError()
+    : new WorkspaceError('no-such-branch', `the repository has no branch \`${branch}\``);

@@ -4,12 +4,12 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
-import { quoted } from '../base/console-text.ts';
+import { shellQuote } from '../base/console-text.ts';
 
 export type RemoteFailure =
-  /** The server rejects this PC's login, or asks for one. */
+  /** The server rejected the credentials, or requires credentials. */
   | 'auth'
-  /** The server accepts the login, but does not allow the operation. */
+  /** The server accepted the credentials, but does not allow the operation. */
   | 'forbidden'
   /** The repository does not exist, or this PC may not see it. */
   | 'not-found'
@@ -21,12 +21,12 @@ export type RemoteFailure =
   | 'network'
   /** The server refused the push because of one of its own rules. */
   | 'rejected'
-  /** The server answered, so the reason is elsewhere. */
+  /** The server responded normally, so the failure has another cause. */
   | 'failed';
 
 /** Machine-readable output of one git command and its helpers: the HTTP headers and ssh's exit code. */
-export interface Trace {
-  /** Makes git write the trace, without credentials and content. */
+export interface GitTrace {
+  /** Environment variables that make git write the trace, without credentials or bodies. */
   readonly variables: Readonly<Record<string, string>>;
   read(): string;
   remove(): void;
@@ -34,12 +34,15 @@ export interface Trace {
 
 let traceFolder = tmpdir();
 
-/** A peer empties its own temporary folder at each start, so the traces of a killed peer do not pile up. */
-export function keepTracesIn(folder: string): void {
+/**
+ * Sets the folder for trace files. The peer clears its temporary folder at startup, so traces of a killed peer do not
+ * accumulate.
+ */
+export function setTraceFolder(folder: string): void {
   traceFolder = folder;
 }
 
-export function openTrace(): Trace {
+export function openTrace(): GitTrace {
   const path = join(traceFolder, `git-trace-${randomUUID()}`);
   mkdirSync(traceFolder, { recursive: true, mode: 0o700 });
   writeFileSync(path, '', { mode: 0o600 });
@@ -51,13 +54,13 @@ export function openTrace(): Trace {
 }
 
 /**
- * A command line for GIT_SSH_COMMAND that adds ssh's exit code to the trace. Exit code 255 means that ssh itself
- * failed. The trace then also has the address that the person's ssh configuration leads to.
+ * Returns a GIT_SSH_COMMAND that appends SSH's exit code to the trace. Exit code 255 means that SSH itself failed. In
+ * that case the command also appends the resolved SSH config, which includes the host and port.
  */
-export const tracedSsh = (ssh: string | undefined): string =>
+export const tracedSshCommand = (ssh: string | undefined): string =>
   [
     'f() { s=$(git config --get core.sshCommand) || s=ssh',
-    ...(ssh === undefined ? [] : [`s=${quoted(ssh)}`]),
+    ...(ssh === undefined ? [] : [`s=${shellQuote(ssh)}`]),
     'eval "$s -oBatchMode=yes \\"\\$@\\""; c=$?',
     'echo "ssh $c" >>"$GIT_TRACE_CURL"',
     '[ $c != 255 ] || eval "$s -G \\"\\$@\\"" >>"$GIT_TRACE_CURL" 2>/dev/null',
@@ -66,67 +69,68 @@ export const tracedSsh = (ssh: string | undefined): string =>
   ].join('; ');
 
 /**
- * Finds out why a command that contacted `url` failed, from HTTP statuses and exit codes. `url` is the address after
- * git applied its `insteadOf` rules.
+ * Classifies a failed remote command by its HTTP status or SSH exit code. `url` is the address after git applied its
+ * `insteadOf` rules.
  */
-export async function whyRemoteFailed(url: string, trace: string): Promise<RemoteFailure> {
-  const answer = [...trace.matchAll(/<= Recv header: HTTP\/[\d.]+ (\d{3})/g)].at(-1);
-  // The last request got no answer.
-  if (answer !== undefined && trace.lastIndexOf('=> Send header:') > answer.index) return 'network';
-  if (answer !== undefined) return failureOfStatus(Number(answer[1]));
-  const ssh = /^ssh (\d+)$/m.exec(trace)?.[1];
-  if (ssh === '255') return failureOfSsh(trace);
+export async function classifyRemoteFailure(url: string, trace: string): Promise<RemoteFailure> {
+  const lastResponse = [...trace.matchAll(/<= Recv header: HTTP\/[\d.]+ (\d{3})/g)].at(-1);
+  // The last request got no response.
+  if (lastResponse !== undefined && trace.lastIndexOf('=> Send header:') > lastResponse.index) return 'network';
+  if (lastResponse !== undefined) return classifyHttpStatus(Number(lastResponse[1]));
+  const sshExitCode = /^ssh (\d+)$/m.exec(trace)?.[1];
+  if (sshExitCode === '255') return classifySshFailure(trace);
   if (/^ssh missing$/m.test(trace)) return 'no-ssh';
-  // ssh connected, and git on the server ended by itself.
-  if (ssh !== undefined) return ssh === '0' ? 'failed' : 'not-found';
-  if (!URL.canParse(url)) return failureOfFolder(url);
+  // SSH connected, so the exit code comes from git on the server.
+  if (sshExitCode !== undefined) return sshExitCode === '0' ? 'failed' : 'not-found';
+  if (!URL.canParse(url)) return classifyLocalFailure(url);
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
   switch (protocol) {
     case 'https:':
-      // If the server answers when certificates are not checked, the certificate is the problem.
-      return (await answersTls(host, Number(port || 443))) ? 'certificate' : 'network';
+      // If a TLS handshake without certificate validation succeeds, the certificate is the problem.
+      return (await canConnectTls(host, Number(port || 443))) ? 'certificate' : 'network';
     case 'git:':
-      return (await answersTcp(host, Number(port || 9418))) ? 'not-found' : 'network';
+      return (await canConnectTcp(host, Number(port || 9418))) ? 'not-found' : 'network';
     default:
       return 'network';
   }
 }
 
-function failureOfStatus(status: number): RemoteFailure {
+function classifyHttpStatus(status: number): RemoteFailure {
   if (status < 300) return 'failed';
-  // A redirect counts as not found, because the login is never sent to another address.
+  // A redirect counts as not found, because credentials are never sent to another address.
   if (status < 400 || status === 404 || status === 410) return 'not-found';
   if (status === 401 || status === 407) return 'auth';
   if (status === 403 || status === 451) return 'forbidden';
   return status === 413 ? 'rejected' : 'network';
 }
 
-/** ssh has the same exit code for an unreachable server and for a rejected login. */
-async function failureOfSsh(trace: string): Promise<RemoteFailure> {
-  const setting = (key: string): string | undefined => new RegExp(`^${key} (\\S+)`, 'm').exec(trace)?.[1];
-  const host = setting('hostname');
-  const isDirect = [undefined, 'none'].includes(setting('proxycommand')) && setting('proxyjump') === undefined;
+/** Probes the host, because SSH uses the same exit code for an unreachable server and for rejected credentials. */
+async function classifySshFailure(trace: string): Promise<RemoteFailure> {
+  const readSetting = (key: string): string | undefined => new RegExp(`^${key} (\\S+)`, 'm').exec(trace)?.[1];
+  const host = readSetting('hostname');
+  const isDirect = [undefined, 'none'].includes(readSetting('proxycommand')) && readSetting('proxyjump') === undefined;
   if (host === undefined || !isDirect) return 'auth';
-  return (await answersTcp(host, Number(setting('port') ?? 22))) ? 'auth' : 'network';
+  return (await canConnectTcp(host, Number(readSetting('port') ?? 22))) ? 'auth' : 'network';
 }
 
-const failureOfFolder = (path: string): RemoteFailure =>
+const classifyLocalFailure = (path: string): RemoteFailure =>
   ['HEAD', '.git'].some((name) => existsSync(join(path, name))) ? 'failed' : 'not-found';
 
-const probeMs = 5_000;
+const probeTimeoutMs = 5_000;
 
-const answersTcp = (host: string, port: number): Promise<boolean> => answers(connectTcp({ host, port }), 'connect');
+const canConnectTcp = (host: string, port: number): Promise<boolean> =>
+  waitForConnect(connectTcp({ host, port }), 'connect');
 
-const answersTls = (host: string, port: number): Promise<boolean> =>
-  answers(
+const canConnectTls = (host: string, port: number): Promise<boolean> =>
+  waitForConnect(
     connectTls({ host, port, ...(isIP(host) ? {} : { servername: host }), rejectUnauthorized: false }),
     'secureConnect',
   );
 
-function answers(socket: Socket, event: string): Promise<boolean> {
+function waitForConnect(socket: Socket, event: string): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
-  socket.setTimeout(probeMs, () => resolve(false));
+  socket.setTimeout(probeTimeoutMs, () => resolve(false));
   socket.once(event, () => resolve(true));
   socket.once('error', () => resolve(false));
   return promise.finally(() => socket.destroy());

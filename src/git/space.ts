@@ -5,49 +5,54 @@ import { spawn } from '../base/supervisor.ts';
 import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
 
-/** The free space on the folder's disk, in bytes. */
+/** Returns the free space on the folder's disk, in bytes. */
 export type FreeBytes = (folder: string) => Promise<number>;
 
-const reportedFreeBytes: FreeBytes = async (folder) => {
+const statfsFreeBytes: FreeBytes = async (folder) => {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 };
 
-/** `hostDrive` holds the folder's disk as a file that grows, so it may be full first. */
+/**
+ * Returns the free space for a folder, in bytes. On WSL the disk is a growing file on `hostDrive`, which may fill up
+ * first.
+ */
 export async function freeBytesOf(folder: string, hostDrive = systemDrive()): Promise<number> {
-  const free = await reportedFreeBytes(folder);
-  return hostDrive === null ? free : Math.min(free, await reportedFreeBytes(hostDrive).catch(() => free));
+  const free = await statfsFreeBytes(folder);
+  return hostDrive === null ? free : Math.min(free, await statfsFreeBytes(hostDrive).catch(() => free));
 }
 
 const gib = 1024 ** 3;
-/** The free space needed to start an attempt, because agents fill the disk with builds and dependencies. */
-const leastFreeBytes = gib;
-/** With less free space, the agent is stopped. The peer itself must stop if its store cannot write. */
-const floorBytes = gib / 2;
-/** The longest and the shortest pause before looking at the disk again. */
-const lookMs = { most: 2_000, least: 100 } as const;
-/** Faster than most disks write. */
-const fastestBytesPerMs = (4 * gib) / 1_000;
-/** The files of a repository rarely take more than twice the space of its packed history. */
-const filesPerHistory = 2;
+/** Minimum free space to start an attempt. Agents need room for builds and dependencies. */
+const minFreeBytesToStart = gib;
+/** The agent is stopped below this much free space, because the peer must exit if its store cannot write. */
+const minFreeBytesToRun = gib / 2;
+/** Bounds of the interval between two checks of the free space. */
+const pollIntervalMs = { most: 2_000, least: 100 } as const;
+/** Assumed worst-case write speed: 4 GiB/s. */
+const maxWriteBytesPerMs = (4 * gib) / 1_000;
+/** A checkout rarely takes more than twice the space of the packed history. */
+const checkoutSizeFactor = 2;
 
 /** @throws WorkspaceError `no-space` if the disk has no room for a clone of the repository. */
 export async function checkSpace(folder: string, historyBytes: number, freeBytes: FreeBytes): Promise<void> {
-  const [free, needed] = [await freeBytes(folder), Math.max(leastFreeBytes, filesPerHistory * historyBytes)];
+  const [free, needed] = [await freeBytes(folder), Math.max(minFreeBytesToStart, checkoutSizeFactor * historyBytes)];
   if (free >= needed) return;
-  const [has, needs] = [free, needed].map((bytes) => (bytes / gib).toFixed(1));
+  const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / gib).toFixed(1));
   throw new WorkspaceError(
     'no-space',
-    `only ${has} GiB are free for agents on this PC's disk, of ${needs} GiB needed: free some space`,
+    `only ${freeGib} GiB are free for agents on this PC's disk, of ${neededGib} GiB needed: free some space`,
   );
 }
 
-/** More than is left of an exhausted quota. */
+/** Size of the test write. Large enough to fail if a disk quota is exhausted. */
 const probeBytes = 1024 ** 2;
 
 /**
- * Finds out whether git failed because of the disk. git reports that only in the text of its messages, but writing a
- * file gives an error code. @throws WorkspaceError `no-space`, or the system's error.
+ * Checks whether a git failure was caused by the disk. git reports disk errors only as text, so this writes a probe
+ * file to get an error code.
+ *
+ * @throws WorkspaceError `no-space`, or the system error.
  */
 export async function checkDisk(folder: string, freeBytes: FreeBytes): Promise<void> {
   await checkSpace(folder, 0, freeBytes);
@@ -59,34 +64,34 @@ export async function checkDisk(folder: string, freeBytes: FreeBytes): Promise<v
   }
 }
 
-/** Checks the free space until the disk is nearly full, and more often the less there is. */
-export class SpaceWatch {
-  /** Why everything must stop; null if there was always enough space. */
+/** Polls the free disk space and aborts `signal` when the disk is nearly full. Polls more often as space shrinks. */
+export class DiskSpaceMonitor {
+  /** The reason for the abort. Null while there is enough space. */
   reason: string | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
-  readonly #full = new AbortController();
+  readonly #abortController = new AbortController();
 
   constructor(folder: string, freeBytes: FreeBytes) {
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       const free = await freeBytes(folder).catch(() => Infinity);
       if (this.#isClosed) return;
-      if (free >= floorBytes) return lookAfter((free - floorBytes) / fastestBytesPerMs);
-      this.reason = `less than ${floorBytes / gib} GiB were left free for agents on this PC's disk while it worked`;
-      this.#full.abort();
+      if (free >= minFreeBytesToRun) return schedulePoll((free - minFreeBytesToRun) / maxWriteBytesPerMs);
+      this.reason = `less than ${minFreeBytesToRun / gib} GiB were left free for agents on this PC's disk while it worked`;
+      this.#abortController.abort();
     };
-    const lookAfter = (ms: number): void => {
+    const schedulePoll = (ms: number): void => {
       this.#timer = setTimeout(
-        () => spawn('checking the free space', () => look()),
-        Math.min(lookMs.most, Math.max(lookMs.least, ms)),
+        () => spawn('checking the free space', () => poll()),
+        Math.min(pollIntervalMs.most, Math.max(pollIntervalMs.least, ms)),
       );
     };
-    lookAfter(lookMs.least);
+    schedulePoll(pollIntervalMs.least);
   }
 
   /** Aborted when the disk is nearly full. */
   get signal(): AbortSignal {
-    return this.#full.signal;
+    return this.#abortController.signal;
   }
 
   close(): void {
@@ -96,12 +101,12 @@ export class SpaceWatch {
 }
 
 /**
- * Whether an attempt whose folder has this size has filled the disk. At least 1 GiB was free when it began, so if its
- * folder is smaller, something else has used the space.
+ * Whether an attempt with a folder of this size is to blame for a full disk. At least 1 GiB was free at its start, so a
+ * smaller folder means that something else used the space.
  */
-export const hasFilledDisk = (bytes: number): boolean => bytes > leastFreeBytes;
+export const hasFilledDisk = (bytes: number): boolean => bytes > minFreeBytesToStart;
 
-/** The size of a bare repository's packs, in bytes. The rest is negligible. */
+/** Returns the size of a bare repository's packfiles in bytes. The other files are negligible. */
 export async function historyBytes(gitDir: string): Promise<number> {
   const packs = join(gitDir, 'objects', 'pack');
   const names = await readdir(packs).catch(() => []);

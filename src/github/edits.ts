@@ -1,15 +1,15 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { askGraphql } from './api/graphql.ts';
+import { runGraphql } from './api/graphql.ts';
 import type { RepositoryName } from './logins/login.ts';
 
-/** Somebody changed an issue's title or text. `by` is null if the account was deleted. */
+/** An edit of an issue's title or body. `by` is null if the account was deleted. */
 export interface IssueEdit {
   readonly by: string | null;
   readonly atMs: number;
 }
 
-/** The REST API does not say who edited an issue. */
+/** Uses GraphQL because the REST API does not report who edited an issue. */
 const query = `query Edits($owner: String!, $name: String!, $number: Int!, $since: DateTime!) {
   repository(owner: $owner, name: $name) {
     issue(number: $number) {
@@ -27,7 +27,7 @@ const fix = 'let the token read issues';
 
 const actorSchema = z.object({ login: z.string() }).nullable();
 const timeSchema = z.iso.datetime({ offset: true }).transform((text) => Date.parse(text));
-const answerSchema = z.object({
+const responseSchema = z.object({
   repository: z.object({
     issue: z.object({
       lastEditedAt: timeSchema.nullable(),
@@ -42,22 +42,26 @@ const answerSchema = z.object({
   }),
 });
 
-/** All edits of an issue's title and text at `sinceMs` or later. Throws ForgeError. */
-export async function editsSince(
+/**
+ * Returns all edits of an issue's title and body made at or after `sinceMs`.
+ *
+ * @throws ForgeError
+ */
+export async function fetchEditsSince(
   octokit: Octokit,
   repository: RepositoryName,
   number: number,
   sinceMs: number,
 ): Promise<readonly IssueEdit[]> {
-  const question = { query, schema: answerSchema, problem: 'GitHub does not say who edited the issue', fix };
+  const request = { query, schema: responseSchema, problem: 'GitHub does not say who edited the issue', fix };
   const variables = { number, since: new Date(sinceMs).toISOString() };
-  const { issue } = (await askGraphql(octokit, repository, question, variables)).repository;
-  const last = issue.lastEditedAt === null ? [] : [{ by: issue.editor?.login ?? null, atMs: issue.lastEditedAt }];
-  const texts = (issue.userContentEdits?.nodes ?? []).flatMap((edit) =>
+  const { issue } = (await runGraphql(octokit, repository, request, variables)).repository;
+  const latestEdit = issue.lastEditedAt === null ? [] : [{ by: issue.editor?.login ?? null, atMs: issue.lastEditedAt }];
+  const bodyEdits = (issue.userContentEdits?.nodes ?? []).flatMap((edit) =>
     edit === null ? [] : [{ by: edit.editor?.login ?? null, atMs: edit.editedAt }],
   );
-  const titles = (issue.timelineItems.nodes ?? []).flatMap((event) =>
+  const titleEdits = (issue.timelineItems.nodes ?? []).flatMap((event) =>
     event === null ? [] : [{ by: event.actor?.login ?? null, atMs: event.createdAt }],
   );
-  return [...last, ...texts, ...titles].filter(({ atMs }) => atMs >= sinceMs);
+  return [...latestEdit, ...bodyEdits, ...titleEdits].filter(({ atMs }) => atMs >= sinceMs);
 }

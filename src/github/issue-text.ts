@@ -1,82 +1,94 @@
 import { oneLine } from '../base/lines.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { withoutInvisible } from './text/invisible.ts';
-import { pictureMark } from './text/pictures.ts';
-import { type RewriteRules, rewritten } from './text/rewrite.ts';
+import { stripInvisible } from './text/invisible.ts';
+import { toImagePlaceholder } from './text/pictures.ts';
+import { type RewriteRules, rewriteMarkdown } from './text/rewrite.ts';
 
-/** Markdown as people see it on GitHub. Hidden text could tell an agent what no person has read. */
-const seen: RewriteRules = {
-  text: withoutInvisible,
-  code: withoutInvisible,
+/**
+ * Rules that reduce Markdown to what users see on GitHub. Hidden text could give an agent instructions that no user has
+ * read.
+ */
+const visibleTextRules: RewriteRules = {
+  text: stripInvisible,
+  code: stripInvisible,
   link: (text, address) => (text === address ? `<${address}>` : `[${text}](${address})`),
   heading: (text, level) => `${'#'.repeat(level)} ${text}`,
-  image: pictureMark,
-  picture: '[image]',
+  image: toImagePlaceholder,
+  graphicPlaceholder: '[image]',
 };
 
-export const visibleText = (markdown: string | null | undefined): string => rewritten(markdown ?? '', seen);
+export const visibleText = (markdown: string | null | undefined): string =>
+  rewriteMarkdown(markdown ?? '', visibleTextRules);
 
-/** The same without code. GitHub links no issue there: `#1` is a stack frame, and `#333333` a color. */
+/**
+ * Like `visibleText`, but without code. GitHub does not link issues in code, where `#1` may be a stack frame and
+ * `#333333` a color.
+ */
 export const visibleProse = (markdown: string | null | undefined): string =>
-  rewritten(markdown ?? '', { ...seen, code: () => '' });
+  rewriteMarkdown(markdown ?? '', { ...visibleTextRules, code: () => '' });
 
-/** Titles are not Markdown: GitHub shows `List<String>` as it is. */
-export const visibleTitle = (title: string, maxLength: number): string => oneLine(withoutInvisible(title), maxLength);
+/** Sanitizes a title. Titles are not Markdown: GitHub shows `List<String>` literally. */
+export const visibleTitle = (title: string, maxLength: number): string => oneLine(stripInvisible(title), maxLength);
 
-export interface IssueParts {
+export interface IssueTextSource {
   readonly body: string;
   /** Oldest first. */
   readonly comments: readonly string[];
-  /** The texts of other issues. They are cut first. */
+  /** The texts of linked issues. These are truncated first. */
   readonly linked?: readonly string[];
-  /** How many comments came before them, and were not read. */
+  /** The number of older comments that were not read. */
   readonly earlier: number;
-  /** What else was left out, one note a line. */
+  /** Notes on other omissions, one line each. */
   readonly notes: readonly string[];
 }
 
-/** The body's share of the space if there are comments. The latest comments often say what is really wanted. */
-const BodyShare = 0.75;
-/** Space for the notes about what was left out. */
-const MarkBytes = 500;
+/** The body's guaranteed share of the space. The rest is for the latest comments, which often clarify the request. */
+const minBodyShare = 0.75;
+/** Bytes reserved for the notes on omissions. */
+const omissionNoteBytes = 500;
 
-/** The body, then as many of the newest comments as fit, oldest first. */
-export function issueText(
-  { body: whole, comments, linked = [], earlier, notes }: IssueParts,
+/** Formats an issue: the body, then as many of the newest comments as fit, oldest first. */
+export function formatIssueText(
+  { body: fullBody, comments, linked = [], earlier, notes }: IssueTextSource,
   maxBytes: number = Limits.prompt,
 ): { readonly text: string; readonly truncated: boolean } {
-  const room = maxBytes - MarkBytes;
-  const wanted = comments.reduce((sum, text) => sum + bytes(text), 0);
-  const body = cutTo(whole, Math.max(room - wanted - SeparatorBytes, Math.floor(room * BodyShare)));
-  const bodyText = body.length < whole.length ? `${body}\n\n[The rest of the body was left out.]` : body;
-  const kept = newestThatFit(comments, room - bytes(body));
-  const leftOut = earlier + comments.length - kept.length;
-  const marks = [
-    ...(leftOut === 0 ? [] : [`[${leftOut} earlier ${leftOut === 1 ? 'comment was' : 'comments were'} left out.]`]),
+  const availableBytes = maxBytes - omissionNoteBytes;
+  const commentBytes = comments.reduce((sum, text) => sum + sizeWithSeparator(text), 0);
+  const body = truncateUtf8(
+    fullBody,
+    Math.max(availableBytes - commentBytes - separatorBytes, Math.floor(availableBytes * minBodyShare)),
+  );
+  const bodyText = body.length < fullBody.length ? `${body}\n\n[The rest of the body was left out.]` : body;
+  const includedComments = newestThatFit(comments, availableBytes - sizeWithSeparator(body));
+  const omittedCount = earlier + comments.length - includedComments.length;
+  const omissionNotes = [
+    ...(omittedCount === 0
+      ? []
+      : [`[${omittedCount} earlier ${omittedCount === 1 ? 'comment was' : 'comments were'} left out.]`]),
     ...notes.map((note) => `[${note}]`),
   ];
-  const own = [bodyText, ...marks, ...kept].filter((part) => part !== '').join('\n\n');
-  const others = cutTo(linked.join('\n\n'), Math.max(0, maxBytes - bytes(own)));
-  const text = others === '' ? own : `${own}\n\n${others}`;
-  return { text, truncated: leftOut > 0 || body.length < whole.length };
+  const mainText = [bodyText, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
+  const linkedText = truncateUtf8(linked.join('\n\n'), Math.max(0, maxBytes - sizeWithSeparator(mainText)));
+  const text = linkedText === '' ? mainText : `${mainText}\n\n${linkedText}`;
+  return { text, truncated: omittedCount > 0 || body.length < fullBody.length };
 }
 
-/** The size of the empty line after each part. */
-const SeparatorBytes = 2;
+/** The size of the blank line after each part. */
+const separatorBytes = 2;
 
-const bytes = (text: string): number => Buffer.byteLength(text) + SeparatorBytes;
+const sizeWithSeparator = (text: string): number => Buffer.byteLength(text) + separatorBytes;
 
-function newestThatFit(written: readonly string[], room: number): readonly string[] {
-  let left = room;
-  const start = written.findLastIndex((text) => {
-    left -= bytes(text);
-    return left < 0;
+function newestThatFit(comments: readonly string[], availableBytes: number): readonly string[] {
+  let remainingBytes = availableBytes;
+  const start = comments.findLastIndex((text) => {
+    remainingBytes -= sizeWithSeparator(text);
+    return remainingBytes < 0;
   });
-  return written.slice(start + 1);
+  return comments.slice(start + 1);
 }
 
-/** Cuts text to at most `maxBytes` of UTF-8, between two characters. */
-function cutTo(text: string, maxBytes: number): string {
+/** Truncates text to at most `maxBytes` of UTF-8, at a character boundary. */
+function truncateUtf8(text: string, maxBytes: number): string {
   const encoded = Buffer.from(text);
   if (encoded.length <= maxBytes) return text;
   const decoder = new TextDecoder();

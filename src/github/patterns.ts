@@ -1,35 +1,35 @@
 import { z } from 'zod';
 
-/** What a rule of a repository demands of a text, such as the name of a branch. */
+/** A ruleset's pattern constraint on a string, such as a branch name. */
 export const patternSchema = z.object({ operator: z.string(), pattern: z.string(), negate: z.boolean().optional() });
-export type Pattern = z.infer<typeof patternSchema>;
+export type RulePattern = z.infer<typeof patternSchema>;
 
-/** What the rulesets of a repository demand of the commits for a pull request. */
+/** The requirements that a repository's rulesets place on the commits of a pull request. */
 export interface CommitRules {
-  readonly messages: readonly Pattern[];
-  /** Of the author and committer. Only those that this login cannot bypass. */
-  readonly addresses: readonly Pattern[];
-  /** Limits on files, in words. */
+  readonly messages: readonly RulePattern[];
+  /** Patterns for the author and committer email addresses. Includes only rules that this login cannot bypass. */
+  readonly addresses: readonly RulePattern[];
+  /** Human-readable descriptions of the restrictions on files. */
   readonly files: readonly string[];
-  /** When commits must be signed. Null: never. */
+  /** The stage at which commits must be signed. Null if signatures are not required. */
   readonly signatures: 'to-push' | 'to-merge' | null;
 }
 
 export const noCommitRules: CommitRules = { messages: [], addresses: [], files: [], signatures: null };
 
-const verbs: Readonly<Record<string, string>> = {
+const operatorVerbs: Readonly<Record<string, string>> = {
   starts_with: 'start with',
   ends_with: 'end with',
   contains: 'contain',
 };
 
-export const describePattern = ({ operator, pattern, negate }: Pattern): string =>
-  `must${negate ? ' not' : ''} ${verbs[operator] ?? 'match the regular expression'} \`${pattern}\``;
+export const describePattern = ({ operator, pattern, negate }: RulePattern): string =>
+  `must${negate ? ' not' : ''} ${operatorVerbs[operator] ?? 'match the regular expression'} \`${pattern}\``;
 
-export const matches = ({ operator, pattern, negate = false }: Pattern, name: string): boolean =>
-  fits(operator, pattern, name) !== negate;
+export const satisfiesPattern = ({ operator, pattern, negate = false }: RulePattern, name: string): boolean =>
+  matchesOperator(operator, pattern, name) !== negate;
 
-function fits(operator: string, pattern: string, name: string): boolean {
+function matchesOperator(operator: string, pattern: string, name: string): boolean {
   switch (operator) {
     case 'starts_with':
       return name.startsWith(pattern);
@@ -38,14 +38,14 @@ function fits(operator: string, pattern: string, name: string): boolean {
     case 'contains':
       return name.includes(pattern);
     case 'regex':
-      return regex(pattern)?.test(name) ?? false;
+      return tryCompileRegex(pattern)?.test(name) ?? false;
     default:
       return true;
   }
 }
 
-/** GitHub's expressions are nearly those of JavaScript. Null for the others. */
-function regex(pattern: string): RegExp | null {
+/** Compiles a ruleset's regex, whose syntax is close to JavaScript's. Returns null if the pattern does not compile. */
+function tryCompileRegex(pattern: string): RegExp | null {
   try {
     return new RegExp(pattern);
   } catch {

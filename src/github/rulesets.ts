@@ -1,85 +1,95 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { parsed, unlessHidden } from './api/answers.ts';
-import { type BranchRule, branchRules, parametersIn } from './api/branch-rules.ts';
+import { nullIfInaccessible, parseResponse } from './api/answers.ts';
+import { type BranchRule, fetchBranchRules, ruleParameters } from './api/branch-rules.ts';
 import { ForgeError } from './api/errors.ts';
 import type { RepositoryName } from './logins/login.ts';
-import { type CommitRules, matches, type Pattern, patternSchema } from './patterns.ts';
+import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from './patterns.ts';
 
-/** What repositories usually demand of the names of branches. */
-const usualPrefixes = ['fix/', 'feature/', 'feat/', 'bugfix/', 'chore/', 'task/', 'issue/', 'users/peer/'];
+/** Branch name prefixes that repository rulesets commonly require. */
+const commonPrefixes = ['fix/', 'feature/', 'feat/', 'bugfix/', 'chore/', 'task/', 'issue/', 'users/peer/'];
 
 /**
- * The name of the branch for an issue, if a rule of the repository forbids the usual one. Null if the usual one is
- * allowed. @throws ForgeError if no name that the mesh can make is allowed, so that no agent works in vain.
+ * Returns an alternative branch name for an issue if a repository rule forbids the default name, or null to use the
+ * default.
+ * @throws ForgeError if no candidate name is allowed, so that no agent does work that cannot be pushed.
  */
-export async function branchFor(octokit: Octokit, repository: RepositoryName, issue: number): Promise<string | null> {
-  const own = `issue-${issue}`;
-  const usual = `peer/${own}`;
-  const rules = await branchRules(octokit, repository, usual);
-  if (allow(rules, usual)) return null;
-  const patterns = patternsIn(rules);
+export async function findAlternativeBranch(
+  octokit: Octokit,
+  repository: RepositoryName,
+  issue: number,
+): Promise<string | null> {
+  const baseName = `issue-${issue}`;
+  const defaultName = `peer/${baseName}`;
+  const rules = await fetchBranchRules(octokit, repository, defaultName);
+  if (canCreateBranch(rules, defaultName)) return null;
+  const patterns = branchNamePatterns(rules);
   const prefixes = [
     ...patterns.map(({ operator, pattern }) => (operator === 'starts_with' ? pattern : '')),
-    ...usualPrefixes,
+    ...commonPrefixes,
   ];
-  for (const name of prefixes.map((prefix) => `${prefix}${own}`)) {
-    if (!patterns.every((pattern) => matches(pattern, name))) continue;
-    // Other rules may apply to the other name.
-    if (allow(await branchRules(octokit, repository, name), name)) return name;
+  for (const name of prefixes.map((prefix) => `${prefix}${baseName}`)) {
+    if (!patterns.every((pattern) => satisfiesPattern(pattern, name))) continue;
+    // Different rules may apply to the candidate name.
+    if (canCreateBranch(await fetchBranchRules(octokit, repository, name), name)) return name;
   }
-  // Some logins may create branches in spite of the rules, and GitHub does not say here which.
-  if (patterns.every((pattern) => matches(pattern, usual))) return null;
-  const what = `a rule of ${repository.owner}/${repository.name} forbids the branch ${usual}`;
-  throw new ForgeError('invalid', what, 'allow branches that begin with `peer/`', null);
+  // Only a rule against creating branches remains. Try anyway: this login may be able to bypass it, and the response
+  // does not say.
+  if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
+  const message = `a rule of ${repository.owner}/${repository.name} forbids the branch ${defaultName}`;
+  throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);
 }
 
-/** What the name of a branch must match. */
-const patternsIn = (rules: readonly BranchRule[]): readonly Pattern[] =>
-  parametersIn(rules, 'branch_name_pattern', patternSchema);
+/** Returns the patterns that a branch name must match. */
+const branchNamePatterns = (rules: readonly BranchRule[]): readonly RulePattern[] =>
+  ruleParameters(rules, 'branch_name_pattern', patternSchema);
 
-/** Whether its rules let people create this branch. */
-const allow = (rules: readonly BranchRule[], name: string): boolean =>
-  rules.every(({ type }) => type !== 'creation') && patternsIn(rules).every((pattern) => matches(pattern, name));
+/** Whether the rules allow creating a branch with this name. */
+const canCreateBranch = (rules: readonly BranchRule[], name: string): boolean =>
+  rules.every(({ type }) => type !== 'creation') &&
+  branchNamePatterns(rules).every((pattern) => satisfiesPattern(pattern, name));
 
-/** Each of these rules has one parameter. */
-const fileLimits: Readonly<Record<string, (value: unknown) => string>> = {
+/** Describes each type of file rule in words. Each type has exactly one parameter. */
+const fileRuleDescriptions: Readonly<Record<string, (value: unknown) => string>> = {
   file_path_restriction: (paths) => `no commit may change ${JSON.stringify(paths)}`,
-  file_extension_restriction: (endings) => `no commit may add files that end in ${JSON.stringify(endings)}`,
+  file_extension_restriction: (extensions) => `no commit may add files that end in ${JSON.stringify(extensions)}`,
   max_file_size: (size) => `no file may have more than ${size} MB`,
   max_file_path_length: (length) => `no path may have more than ${length} characters`,
 };
 
 const bypassSchema = z.object({ current_user_can_bypass: z.string().optional() });
 
-/** The rules for pushing to `branch`, and for merging that into `base`. @throws ForgeError */
-export async function commitRules(
+/** Fetches the rules for pushing to `branch` and for merging it into `base`. @throws ForgeError */
+export async function fetchCommitRules(
   octokit: Octokit,
   repository: RepositoryName,
   branch: string,
   base: string,
 ): Promise<CommitRules> {
-  const [toPush, toMerge] = await Promise.all([
-    branchRules(octokit, repository, branch),
-    branchRules(octokit, repository, base),
+  const [pushRules, mergeRules] = await Promise.all([
+    fetchBranchRules(octokit, repository, branch),
+    fetchBranchRules(octokit, repository, base),
   ]);
-  const all = [...toPush, ...toMerge];
-  // These stop the work before it starts, so they count only if GitHub says that this login cannot bypass them.
-  const binding: BranchRule[] = [];
-  for (const rule of toPush.filter(({ type }) => /^required_signatures$|_email_pattern$/.test(type))) {
+  const allRules = [...pushRules, ...mergeRules];
+  // Signature and email rules block the work before it starts. Apply them only if GitHub confirms that this login
+  // cannot bypass them.
+  const enforcedRules: BranchRule[] = [];
+  for (const rule of pushRules.filter(({ type }) => /^required_signatures$|_email_pattern$/.test(type))) {
     if (rule.ruleset_id === undefined) continue;
-    const asked = { owner: repository.owner, repo: repository.name, ruleset_id: rule.ruleset_id };
-    const found = await unlessHidden(octokit.rest.repos.getRepoRuleset(asked));
-    if (parsed(bypassSchema, found?.data ?? {}).current_user_can_bypass === 'never') binding.push(rule);
+    const params = { owner: repository.owner, repo: repository.name, ruleset_id: rule.ruleset_id };
+    const ruleset = await nullIfInaccessible(octokit.rest.repos.getRepoRuleset(params));
+    if (parseResponse(bypassSchema, ruleset?.data ?? {}).current_user_can_bypass === 'never') enforcedRules.push(rule);
   }
   const needsSignature = ({ type }: BranchRule): boolean => type === 'required_signatures';
-  const messages = parametersIn(all, 'commit_message_pattern', patternSchema);
+  const messages = ruleParameters(allRules, 'commit_message_pattern', patternSchema);
   return {
     messages: [...new Map(messages.map((pattern) => [JSON.stringify(pattern), pattern])).values()],
     addresses: ['commit_author_email_pattern', 'committer_email_pattern'].flatMap((type) =>
-      parametersIn(binding, type, patternSchema),
+      ruleParameters(enforcedRules, type, patternSchema),
     ),
-    files: toPush.flatMap(({ type, parameters }) => fileLimits[type]?.(Object.values(parameters ?? {})[0]) ?? []),
-    signatures: binding.some(needsSignature) ? 'to-push' : toMerge.some(needsSignature) ? 'to-merge' : null,
+    files: pushRules.flatMap(
+      ({ type, parameters }) => fileRuleDescriptions[type]?.(Object.values(parameters ?? {})[0]) ?? [],
+    ),
+    signatures: enforcedRules.some(needsSignature) ? 'to-push' : mergeRules.some(needsSignature) ? 'to-merge' : null,
   };
 }

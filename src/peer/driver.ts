@@ -1,142 +1,142 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { secrets } from '../base/secrets/secrets.ts';
 import { spawn } from '../base/supervisor.ts';
-import type { LogPiece, NoLog } from '../protocol/agent.ts';
+import type { LogChunk, LogUnavailable } from '../protocol/agent.ts';
 import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
 import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
-import type { Copies } from './checkpoints/copies.ts';
+import type { CheckpointTransfers } from './checkpoints/copies.ts';
 import { ControlError } from './control/errors.ts';
 import type { Core } from './core/core.ts';
 import type { Command, Effect, Input, MeshState, PeerEvent, Reply } from './core/step/io.ts';
-import { levelOf } from './core/step/log-level.ts';
+import { logLevelOf } from './core/step/log-level.ts';
 import type { View } from './core/view.ts';
 import { LogQueries } from './log-queries.ts';
 import { Mailbox } from './mailbox.ts';
-import { CopyWatch } from './network/copy-watch.ts';
-import type { Visitor } from './network/door/door.ts';
-import { answerBytes, parseAnswer, parseRequest, requestBytes } from './network/door/messages.ts';
-import type { Files, Network, NetworkHandler, Topic } from './network/network.ts';
+import { DuplicateDetector } from './network/copy-watch.ts';
+import type { IncomingJoinRequest } from './network/door/door.ts';
+import { encodeJoinAnswer, encodeJoinRequest, parseJoinAnswer, parseJoinRequest } from './network/door/messages.ts';
+import type { FileHandler, Network, NetworkHandler, Topic } from './network/network.ts';
 import { NetworkFilter, type RejectedMessage } from './network-filter.ts';
 import { Outbox } from './outbox.ts';
-import { type Problem, problemsOf } from './problems.ts';
+import { findPeerProblems, type Problem } from './problems.ts';
 import { type MemberLimit, MemberRateLimiter } from './rate-limiter.ts';
-import { isReview, type Reviews } from './reviews.ts';
+import { isReviewTransfer, type Reviews } from './reviews.ts';
 import type { LiveAgents, LogRequest, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
 
 export type Log = (
   level: 'debug' | 'info' | 'warn' | 'error',
   event: string,
-  facts: Readonly<Record<string, unknown>>,
+  fields: Readonly<Record<string, unknown>>,
 ) => void;
 
-export interface DriverParts {
+export interface DriverDeps {
   readonly core: Core;
-  /** Without its first key, nobody can join here. */
+  /** Without `firstKey`, no PC can join through this peer. */
   readonly mesh: { readonly name: string; readonly firstKey?: Uint8Array };
-  readonly keepMesh: ((mesh: MeshState) => void) | undefined;
+  readonly saveMesh: ((mesh: MeshState) => void) | undefined;
   readonly network: Network;
   readonly store: Store;
   readonly agents: LiveAgents;
   readonly verify: Verify;
-  readonly copies: Copies;
+  readonly copies: CheckpointTransfers;
   readonly reviews: Reviews;
-  /** Files whose names begin with `program/`. */
-  readonly programs: Files | undefined;
-  /** Absent: the usual one. */
-  readonly allowance?: MemberLimit | undefined;
+  /** Handles transfers of files whose names start with `program/`. */
+  readonly programs: FileHandler | undefined;
+  /** Overrides the default rate limit per member. */
+  readonly rateLimit?: MemberLimit | undefined;
   readonly startProblems?: readonly Problem[];
   readonly log: Log;
-  /** The process must end: a disk write failed, or a bug was found. */
+  /** Called when the process must exit: a disk write failed, or a bug was detected. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** How many messages of one neighbour may wait. The next ones stay with it. */
-const mostWaiting = 256;
+/** Maximum number of queued messages per neighbour. Beyond it, backpressure pauses reading from that neighbour. */
+const maxQueuedPerPeer = 256;
 
-/** Both clocks, read together. The monotonic clock cannot be compared with that of another process. */
+/** Reads both clocks together. The monotonic clock is not comparable between processes. */
 export const readClocks = (): Now => ({ monoMs: monoMs(performance.now()), wallMs: wallMs(Date.now()) });
 
 /**
- * A live peer: turns events from the network, agents, timers and people into inputs for the core, and carries out the
- * effects. It decides nothing.
+ * Runs the core in a live process. Turns events from the network, agents, timers and users into core inputs, and
+ * executes the resulting effects. Makes no decisions itself.
  */
 export class Driver implements Omit<PeerService, 'copies'> {
   readonly startedAt = new Date();
-  readonly #parts: DriverParts;
-  readonly #allowances: MemberRateLimiter;
+  readonly #deps: DriverDeps;
+  readonly #rateLimiter: MemberRateLimiter;
   readonly #mailbox: Mailbox;
   readonly #outbox = new Outbox();
   readonly #logs: LogQueries;
-  readonly #copyWatch: CopyWatch;
+  readonly #copyWatch: DuplicateDetector;
   readonly #filter: NetworkFilter;
   readonly #replies = new Map<CommandId, PromiseWithResolvers<Reply>>();
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #listeners = new Set<(event: PeerEvent) => void>();
-  #commands = 0;
+  #lastCommandId = 0;
   #stopping: Promise<void> | null = null;
-  /** Whether the last member that has sent its list does not count this peer as one. */
+  /** Whether the most recently received member list came from a member that rejects this peer. */
   #isRefused = false;
 
-  constructor(parts: DriverParts) {
-    this.#parts = parts;
-    this.#allowances = new MemberRateLimiter(parts.allowance);
+  constructor(deps: DriverDeps) {
+    this.#deps = deps;
+    this.#rateLimiter = new MemberRateLimiter(deps.rateLimit);
     this.#mailbox = new Mailbox({
-      allowances: this.#allowances,
-      core: parts.core,
-      store: parts.store,
+      rateLimiter: this.#rateLimiter,
+      core: deps.core,
+      store: deps.store,
       now: readClocks,
       perform: (actions) => this.#perform(actions),
       onFatal: (error) => {
         this.#rejectCommands();
-        parts.onFatal(error);
+        deps.onFatal(error);
       },
     });
     this.#filter = new NetworkFilter({
-      verify: parts.verify,
+      verify: deps.verify,
       wallMs: () => readClocks().wallMs,
-      standing: (peer) => parts.core.standing(peer),
+      standing: (peer) => deps.core.standing(peer),
       onIncompatible: (peer, { name, polls }) =>
         this.#mailbox.put({ type: 'incompatible-peer', peer, name, polls }, peer),
-      onForged: (peer) => this.#allowances.onForged(peer),
+      onForged: (peer) => this.#rateLimiter.onForged(peer),
       knownTask: (id) => this.view().task(id)?.task ?? null,
-      log: parts.log,
+      log: deps.log,
     });
-    this.#copyWatch = new CopyWatch(this.startedAt.getTime(), this.#filter);
-    this.#logs = new LogQueries(parts.agents, (to, message) => this.#sendNow(to, message));
+    this.#copyWatch = new DuplicateDetector(this.startedAt.getTime(), this.#filter);
+    this.#logs = new LogQueries(deps.agents, (to, message) => this.#sendNow(to, message));
   }
 
   async start(): Promise<void> {
-    const { core, network } = this.#parts;
+    const { core, network } = this.#deps;
     await network.start(this.#networkHandler(), {
       standing: (peer) => core.standing(peer),
-      onKnock: (visitor) => this.#onKnock(visitor),
-      request: (host) => requestBytes({ name: this.name, ...this.view().membersFor(host) }),
-      onAnswer: (from, answer) => this.#onAnswer(from, answer),
+      onJoinRequest: (visitor) => this.#onJoinRequest(visitor),
+      request: (host) => encodeJoinRequest({ name: this.name, ...this.view().membersFor(host) }),
+      onJoinAnswer: (from, answer) => this.#onJoinAnswer(from, answer),
     });
     await this.#mailbox.perform(core.start(readClocks()));
   }
 
   get self(): PeerId {
-    return this.#parts.network.self;
+    return this.#deps.network.self;
   }
 
   get name(): string {
-    return this.#parts.core.hello(readClocks()).advert.name;
+    return this.#deps.core.hello(readClocks()).advert.name;
   }
 
   get mesh(): string {
-    return this.#parts.mesh.name;
+    return this.#deps.mesh.name;
   }
 
   addresses(): readonly string[] {
-    return this.#parts.network.addresses();
+    return this.#deps.network.addresses();
   }
 
   view(): View {
-    return this.#parts.core.view(readClocks());
+    return this.#deps.core.view(readClocks());
   }
 
   refused(): readonly RejectedMessage[] {
@@ -144,16 +144,20 @@ export class Driver implements Omit<PeerService, 'copies'> {
   }
 
   problems(): readonly Problem[] {
-    const obstacles = this.#copyWatch.added(this.#parts.network.obstacles());
-    const found = problemsOf(this, { isRefused: this.#isRefused, obstacles, slowed: this.#allowances.slowed() });
-    return [...(this.#parts.startProblems ?? []), ...found];
+    const obstacles = this.#copyWatch.appendObstacle(this.#deps.network.obstacles());
+    const networkProblems = findPeerProblems(this, {
+      isRefused: this.#isRefused,
+      obstacles,
+      slowed: this.#rateLimiter.recentlyThrottled(),
+    });
+    return [...(this.#deps.startProblems ?? []), ...networkProblems];
   }
 
-  command(given: Command): Promise<Reply> {
-    // People may paste a secret into a task, which all PCs see.
-    const command = secrets.hideIn(given, (text) => secrets.hidePasted(text));
-    this.#commands += 1;
-    const id = `${this.#commands}` as CommandId;
+  command(rawCommand: Command): Promise<Reply> {
+    // Redact secrets: a user may paste one into a task, which every PC can see.
+    const command = secrets.redactDeep(rawCommand, (text) => secrets.redactUserInput(text));
+    this.#lastCommandId += 1;
+    const id = `${this.#lastCommandId}` as CommandId;
     const reply = Promise.withResolvers<Reply>();
     this.#replies.set(id, reply);
     this.#mailbox.put({ type: 'command', id, command });
@@ -172,29 +176,29 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return () => this.#listeners.delete(listener);
   }
 
-  async log(query: LogRequest): Promise<LogPiece | NoLog> {
-    const known = this.view();
-    const view = known.task(query.task);
+  async log(query: LogRequest): Promise<LogChunk | LogUnavailable> {
+    const coreView = this.view();
+    const view = coreView.task(query.task);
     if (view === null) {
-      const isPruned = known.tombstone(query.task) !== null;
+      const isPruned = coreView.tombstone(query.task) !== null;
       return { unavailable: isPruned ? 'it ended too long ago' : 'no such task is known here' };
     }
     const attempt = view.state.attempts.find(({ number }) => number === (query.attempt ?? view.state.attemptsStarted));
     if (attempt === undefined)
       return { unavailable: query.attempt === null ? 'no attempt has started' : 'no such attempt' };
-    const exact = { ...query, attempt: attempt.number };
+    const resolvedQuery = { ...query, attempt: attempt.number };
     const piece = await (attempt.worker === this.self
-      ? this.#logs.readHere(exact)
-      : this.#logs.readThere(attempt.worker, exact));
+      ? this.#logs.readLocal(resolvedQuery)
+      : this.#logs.readRemote(attempt.worker, resolvedQuery));
     return 'unavailable' in piece ? piece : { ...piece, end: piece.end && attempt.endedAt !== null };
   }
 
-  invite(secret: Uint8Array, forMs: number): void {
-    this.#parts.network.invite(secret, forMs);
+  invite(secret: Uint8Array, durationMs: number): void {
+    this.#deps.network.invite(secret, durationMs);
   }
 
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number } {
-    return this.#parts.network.traffic();
+    return this.#deps.network.traffic();
   }
 
   stop(): Promise<void> {
@@ -203,99 +207,105 @@ export class Driver implements Omit<PeerService, 'copies'> {
   }
 
   async #stop(): Promise<void> {
-    // After a fatal error, the core hands over nothing. The others notice that the connection closes.
+    // After a fatal error the drain fails and nothing is handed over. Other peers then notice the closed connection.
     await this.command({ type: 'drain' }).catch(() => {});
     await this.#mailbox.close();
     this.#rejectCommands();
     for (const timer of this.#timers) clearTimeout(timer);
-    await this.#parts.agents.close();
-    await this.#parts.network.stop();
-    await this.#parts.store.close();
+    await this.#deps.agents.close();
+    await this.#deps.network.stop();
+    await this.#deps.store.close();
   }
 
-  #filesFor(name: string): Files {
-    const { copies, programs, reviews } = this.#parts;
-    if (isReview(name)) return reviews;
+  #filesFor(name: string): FileHandler {
+    const { copies, programs, reviews } = this.#deps;
+    if (isReviewTransfer(name)) return reviews;
     if (programs !== undefined && name.startsWith('program/')) return programs;
-    return { onPut: (...copy) => copies.onPut(...copy), onGet: (_from, wanted) => copies.onGet(wanted) };
+    return { onPut: (...copy) => copies.onPut(...copy), onGet: (_from, fileName) => copies.onGet(fileName) };
   }
 
   #networkHandler(): NetworkHandler {
     return {
-      hello: (to) => encodeHello(this.#copyWatch.completed(this.#parts.core.hello(readClocks()), to)),
+      hello: (to) => encodeHello(this.#copyWatch.annotateHello(this.#deps.core.hello(readClocks()), to)),
       acceptHello: (from, bytes) => this.#copyWatch.accept(from, bytes),
       onUp: (peer, { addresses }) => {
         const hello = this.#filter.helloOf(peer);
         if (hello === null) return;
-        this.#copyWatch.accepted(peer);
-        this.#parts.network.addPeer(peer, [...new Set([...hello.advert.addresses, ...addresses])]);
+        this.#copyWatch.onAcceptedBy(peer);
+        this.#deps.network.addPeer(peer, [...new Set([...hello.advert.addresses, ...addresses])]);
         this.#mailbox.put({ type: 'peer-up', peer, hello }, peer);
       },
-      // Keeps the hello: the next link may already have exchanged hellos.
+      // Do not discard the peer's hello here: the next link may already have exchanged hellos.
       onDown: (peer, hasEnded) => this.#mailbox.put({ type: 'peer-down', peer, hasEnded }, peer),
       onPut: (from, name, chunks) => this.#filesFor(name).onPut(from, name, chunks),
       onGet: (from, name) => this.#filesFor(name).onGet(from, name),
       onFrame: (from, frame) => this.#onFrame(from, frame),
-      mayGossip: (from) => this.#allowances.waitMs(from) === 0,
+      mayGossip: (from) => this.#rateLimiter.waitMs(from) === 0,
       onGossip: (from, _topic, data) => {
-        this.#allowances.onGossip(from, data.length);
-        this.#mailbox.put(() => this.#gossipIn(from, data), from);
+        this.#rateLimiter.onGossip(from, data.length);
+        this.#mailbox.put(() => this.#parseGossip(from, data), from);
       },
     };
   }
 
-  async #onKnock({ peer, opens, request }: Visitor): Promise<Uint8Array | null> {
-    const said = parseRequest(request);
-    if (said === null) return null;
-    if (opens === 'invitation') await this.command({ type: 'admit', peer, name: said.name });
-    else this.#learn(peer, said);
-    const roll = this.view().membersFor(peer);
-    const { name, firstKey } = this.#parts.mesh;
-    return answerBytes({ ...roll, ...(roll.key !== null && firstKey !== undefined && { mesh: { name, firstKey } }) });
+  async #onJoinRequest({ peer, opens, request }: IncomingJoinRequest): Promise<Uint8Array | null> {
+    const joinRequest = parseJoinRequest(request);
+    if (joinRequest === null) return null;
+    if (opens === 'invitation') await this.command({ type: 'admit', peer, name: joinRequest.name });
+    else this.#queueMemberList(peer, joinRequest);
+    const memberList = this.view().membersFor(peer);
+    const { name, firstKey } = this.#deps.mesh;
+    return encodeJoinAnswer({
+      ...memberList,
+      ...(memberList.key !== null && firstKey !== undefined && { mesh: { name, firstKey } }),
+    });
   }
 
-  #onAnswer(from: PeerId, answer: Uint8Array): void {
-    const said = parseAnswer(answer);
-    if (said === null) return;
-    this.#isRefused = said.key === null;
-    this.#learn(from, said);
+  #onJoinAnswer(from: PeerId, answer: Uint8Array): void {
+    const joinAnswer = parseJoinAnswer(answer);
+    if (joinAnswer === null) return;
+    this.#isRefused = joinAnswer.key === null;
+    this.#queueMemberList(from, joinAnswer);
   }
 
-  /** What another peer has said at the door. */
-  #learn(from: PeerId, { members, key }: Pick<MessageOf<'members'>, 'members' | 'key'>): void {
-    this.#mailbox.put(() => this.#inputOf(from, { type: 'members', members, key, reply: false }), from);
+  /** Queues the member list that another peer sent during the join handshake. */
+  #queueMemberList(from: PeerId, { members, key }: Pick<MessageOf<'members'>, 'members' | 'key'>): void {
+    this.#mailbox.put(() => this.#toInput(from, { type: 'members', members, key, reply: false }), from);
   }
 
-  /** Each message is checked only when its turn comes, since that takes as long as handling it. */
+  /**
+   * Queues a frame's messages. Validation is deferred until each message is processed, because it takes as long as the
+   * processing.
+   */
   #onFrame(from: PeerId, frame: Uint8Array): Promise<void> | undefined {
-    const parts = this.#filter.parts(from, frame);
-    this.#allowances.onFrame(from, parts.length, frame.length);
-    for (const part of parts) this.#mailbox.put(() => this.#messageIn(from, part), from);
-    const isAhead = this.#mailbox.count(from) > mostWaiting || this.#allowances.isGreedy(from);
-    return isAhead ? this.#catchUpWith(from) : undefined;
+    const rawMessages = this.#filter.splitFrame(from, frame);
+    this.#rateLimiter.onFrame(from, rawMessages.length, frame.length);
+    for (const rawMessage of rawMessages) this.#mailbox.put(() => this.#parseMessage(from, rawMessage), from);
+    const needsBackpressure = this.#mailbox.count(from) > maxQueuedPerPeer || this.#rateLimiter.isLowPriority(from);
+    return needsBackpressure ? this.#waitForBacklog(from) : undefined;
   }
 
-  /** Resolves once everything that has come from this member was handled, and it may send more. */
-  async #catchUpWith(from: PeerId): Promise<void> {
+  /** Resolves once all queued messages from this member are processed and its rate limit allows more. */
+  async #waitForBacklog(from: PeerId): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#mailbox.put(() => {
         resolve();
         return null;
       }, from);
     });
-    const waitMs = this.#allowances.waitMs(from);
+    const waitMs = this.#rateLimiter.waitMs(from);
     if (waitMs > 0) await delay(waitMs, undefined, { ref: false });
   }
 
-  #messageIn(from: PeerId, part: unknown): Input | null {
-    const message = this.#filter.message(from, part);
-    return message && this.#inputOf(from, message);
+  #parseMessage(from: PeerId, rawMessage: unknown): Input | null {
+    const message = this.#filter.parseMessage(from, rawMessage);
+    return message && this.#toInput(from, message);
   }
 
-  /** Null if the core does not handle it. */
-  #inputOf(from: PeerId, message: Message): Input | null {
+  /** Converts a message to a core input. Returns null if the core does not handle the message. */
+  #toInput(from: PeerId, message: Message): Input | null {
     if (message.type === 'log-query') {
-      spawn('sending a log', () => this.#logs.answer(from, message));
+      spawn('sending a log', () => this.#logs.handleQuery(from, message));
       return null;
     }
     if (message.type === 'log-piece') {
@@ -303,24 +313,24 @@ export class Driver implements Omit<PeerService, 'copies'> {
       return null;
     }
     if (message.type === 'members') this.#isRefused = message.key === null;
-    if (message.type === 'advert') this.#parts.network.addPeer(message.advert.peer, message.advert.addresses);
-    const received = this.#filter.opened(from, message);
+    if (message.type === 'advert') this.#deps.network.addPeer(message.advert.peer, message.advert.addresses);
+    const received = this.#filter.verifyMessage(from, message);
     return received && { type: 'message', from, message: received };
   }
 
-  #gossipIn(from: PeerId, data: Uint8Array): Input | null {
-    const gossip = this.#filter.gossip(from, data);
-    if (gossip?.type === 'advert') this.#parts.network.addPeer(gossip.advert.peer, gossip.advert.addresses);
+  #parseGossip(from: PeerId, data: Uint8Array): Input | null {
+    const gossip = this.#filter.parseGossip(from, data);
+    if (gossip?.type === 'advert') this.#deps.network.addPeer(gossip.advert.peer, gossip.advert.addresses);
     return gossip && { type: 'gossip', from, gossip };
   }
 
   #perform(effects: readonly Exclude<Effect, { type: 'persist' }>[]): void {
-    for (const effect of effects) this.#carryOut(effect);
-    this.#outbox.flush((to, frame) => this.#parts.network.send(to, frame));
+    for (const effect of effects) this.#performEffect(effect);
+    this.#outbox.flush((to, frame) => this.#deps.network.send(to, frame));
   }
 
-  #carryOut(effect: Exclude<Effect, { type: 'persist' }>): void {
-    const { agents, network } = this.#parts;
+  #performEffect(effect: Exclude<Effect, { type: 'persist' }>): void {
+    const { agents, network } = this.#deps;
     switch (effect.type) {
       case 'send':
         return this.#sendNow(effect.to, effect.message, this.#outbox);
@@ -333,21 +343,21 @@ export class Driver implements Omit<PeerService, 'copies'> {
       case 'publish':
         return agents.publish(effect.run, effect.step, effect.validMs);
       case 'tell-agent':
-        return agents.tell(effect.run, effect.note);
+        return agents.deliverNote(effect.run, effect.note);
       case 'stop-agent':
         return agents.stop(effect.run, effect.reason);
       case 'replicate':
         return this.#replicate(effect);
       case 'forget-checkpoints':
-        agents.ended(effect.task);
-        return spawn('removing saved work', () => this.#parts.copies.forget(effect.task, effect.except));
+        agents.onTaskEnded(effect.task);
+        return spawn('removing saved work', () => this.#deps.copies.remove(effect.task, effect.except));
       case 'keep-mesh':
         network.changeKey(effect.mesh.key.key);
-        return this.#parts.keepMesh?.(effect.mesh);
+        return this.#deps.saveMesh?.(effect.mesh);
       case 'dismiss':
-        // What was sent to it in this step comes first.
+        // Flush first, so that this step's messages go out before the disconnect.
         this.#outbox.flush((to, frame) => network.send(to, frame));
-        return network.dismiss(effect.peer);
+        return network.disconnect(effect.peer);
       case 'reply':
         this.#replies.get(effect.id)?.resolve(effect.reply);
         this.#replies.delete(effect.id);
@@ -357,18 +367,18 @@ export class Driver implements Omit<PeerService, 'copies'> {
     }
   }
 
-  /** A message to this peer itself comes back as an input, after everything that was persisted before it. */
+  /** A message to this peer itself is queued as an input, after all earlier writes. */
   #sendNow(to: PeerId, message: Message, outbox?: Outbox): void {
-    if (to === this.self) return this.#mailbox.put(() => this.#inputOf(to, message));
-    const box = outbox ?? new Outbox();
-    box.add(to, message);
-    if (outbox === undefined) box.flush((peer, frame) => this.#parts.network.send(peer, frame));
+    if (to === this.self) return this.#mailbox.put(() => this.#toInput(to, message));
+    const target = outbox ?? new Outbox();
+    target.add(to, message);
+    if (outbox === undefined) target.flush((peer, frame) => this.#deps.network.send(peer, frame));
   }
 
   #replicate({ run, blob, to }: Extract<Effect, { type: 'replicate' }>): void {
     const task = taskOfRun(run);
     spawn('copying saved work', () =>
-      this.#parts.copies.replicate(task, blob, to, (holders, isLast) =>
+      this.#deps.copies.replicate(task, blob, to, (holders, isLast) =>
         this.#mailbox.put({ type: 'replicated', run, blob, holders, isLast }),
       ),
     );
@@ -384,7 +394,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
   }
 
   #emit(event: PeerEvent): void {
-    if (event.type !== 'task') this.#parts.log(levelOf(event, this.startedAt.getTime()), event.type, event);
+    if (event.type !== 'task') this.#deps.log(logLevelOf(event, this.startedAt.getTime()), event.type, event);
     for (const listener of this.#listeners) spawn('handling an event', () => listener(event));
   }
 }

@@ -1,15 +1,15 @@
-/** How many turns greedy sources get in a batch without any other. Somebody else may send something meanwhile. */
-const turnsAlone = 8;
-
 /**
- * Everything that waits, in a lane for each source. The sources take turns, so nobody waits for all that somebody else has
- * sent before.
+ * Maximum number of rounds in a batch that has only greedy sources. A short batch lets newly arrived items from other
+ * sources in sooner.
  */
-export class Lanes<Source, Item> {
+const maxGreedyRounds = 8;
+
+/** A round-robin queue with one lane per source, so that one source's backlog does not block the others. */
+export class FairQueue<Source, Item> {
   readonly #lanes = new Map<Source, Item[]>();
   readonly #isGreedy: (source: Source) => boolean;
 
-  /** `isGreedy`: the source sends far more than usual, so the others must not wait for it. */
+  /** `isGreedy` tells whether a source sends far more than usual. Greedy sources must not delay the others. */
   constructor(isGreedy: (source: Source) => boolean) {
     this.#isGreedy = isGreedy;
   }
@@ -24,7 +24,7 @@ export class Lanes<Source, Item> {
     else lane.push(item);
   }
 
-  /** How many items of this source wait. */
+  /** Returns the number of queued items from this source. */
   count(source: Source): number {
     return this.#lanes.get(source)?.length ?? 0;
   }
@@ -34,22 +34,23 @@ export class Lanes<Source, Item> {
   }
 
   /**
-   * The next batch, with about `most` items. It ends early if only greedy sources have something left. So each of these
-   * gets at most as many turns as all others together, or a few if it is alone.
+   * Removes and returns a batch of about `maxItems` items. The batch ends early once only greedy sources have items
+   * left. So a greedy source gets at most as many turns as all other sources together, or `maxGreedyRounds` if it is
+   * alone.
    */
-  take(most: number): readonly (readonly [source: Source, item: Item])[] {
-    const taken: (readonly [Source, Item])[] = [];
-    let isShared = false;
-    for (let turn = 0; taken.length < most && !this.isEmpty; turn += 1) {
-      const isAlone = [...this.#lanes.keys()].every(this.#isGreedy);
-      if (isAlone && (isShared || turn >= turnsAlone)) break;
-      isShared ||= !isAlone;
+  take(maxItems: number): readonly (readonly [source: Source, item: Item])[] {
+    const batch: (readonly [Source, Item])[] = [];
+    let hadNormalSource = false;
+    for (let round = 0; batch.length < maxItems && !this.isEmpty; round += 1) {
+      const isOnlyGreedy = [...this.#lanes.keys()].every(this.#isGreedy);
+      if (isOnlyGreedy && (hadNormalSource || round >= maxGreedyRounds)) break;
+      hadNormalSource ||= !isOnlyGreedy;
       for (const [source, lane] of this.#lanes) {
         const item = lane.shift();
-        if (item !== undefined) taken.push([source, item]);
+        if (item !== undefined) batch.push([source, item]);
         if (lane.length === 0) this.#lanes.delete(source);
       }
     }
-    return taken;
+    return batch;
   }
 }

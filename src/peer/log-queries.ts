@@ -1,17 +1,17 @@
-import type { LogPiece, LogQuery, NoLog } from '../protocol/agent.ts';
+import type { LogChunk, LogQuery, LogUnavailable } from '../protocol/agent.ts';
 import type { MessageOf } from '../protocol/messages.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { LiveAgents } from './service.ts';
 
-const answerMs = 5_000;
+const replyTimeoutMs = 5_000;
 
-/** Requests logs from the PCs that have them, and answers such requests. */
+/** Fetches attempt logs from the PCs that have them, and serves such requests from other PCs. */
 export class LogQueries {
   readonly #agents: Pick<LiveAgents, 'readLog'>;
   readonly #send: (to: PeerId, message: MessageOf<'log-query' | 'log-piece'>) => void;
-  readonly #waiting = new Map<string, (piece: MessageOf<'log-piece'>['piece']) => void>();
-  #asked = 0;
+  readonly #pending = new Map<string, (piece: MessageOf<'log-piece'>['piece']) => void>();
+  #lastRequestId = 0;
 
   constructor(
     agents: Pick<LiveAgents, 'readLog'>,
@@ -21,35 +21,37 @@ export class LogQueries {
     this.#send = send;
   }
 
-  readHere(query: LogQuery): Promise<LogPiece | NoLog> {
+  readLocal(query: LogQuery): Promise<LogChunk | LogUnavailable> {
     return this.#agents.readLog({ ...query, limitBytes: Math.min(query.limitBytes, Limits.logPiece) });
   }
 
-  async readThere(worker: PeerId, query: LogQuery): Promise<LogPiece | NoLog> {
-    this.#asked += 1;
-    const request = `log-${this.#asked}`;
+  async readRemote(worker: PeerId, query: LogQuery): Promise<LogChunk | LogUnavailable> {
+    this.#lastRequestId += 1;
+    const request = `log-${this.#lastRequestId}`;
     const { promise, resolve } = Promise.withResolvers<MessageOf<'log-piece'>['piece']>();
-    this.#waiting.set(request, resolve);
-    const timer = setTimeout(() => resolve(null), answerMs);
+    this.#pending.set(request, resolve);
+    const timer = setTimeout(() => resolve(null), replyTimeoutMs);
     this.#send(worker, { type: 'log-query', request, ...query });
     const piece = await promise;
     clearTimeout(timer);
-    this.#waiting.delete(request);
+    this.#pending.delete(request);
     return piece === null
       ? { unavailable: 'the PC that worked on it did not answer' }
       : { attempt: query.attempt, ...piece };
   }
 
-  async answer(from: PeerId, message: MessageOf<'log-query'>): Promise<void> {
+  async handleQuery(from: PeerId, message: MessageOf<'log-query'>): Promise<void> {
     const { request, ...query } = message;
-    // A read error on this PC must not end the peer because another one asked for a log.
-    const read = await this.readHere(query).catch(() => ({ unavailable: 'it cannot be read' }));
+    // Catch read errors: a remote request must not crash this peer.
+    const result = await this.readLocal(query).catch(() => ({ unavailable: 'it cannot be read' }));
     const piece =
-      'unavailable' in read ? null : { text: read.text, nextOffset: read.nextOffset, end: read.end, times: read.times };
+      'unavailable' in result
+        ? null
+        : { text: result.text, nextOffset: result.nextOffset, end: result.end, times: result.times };
     this.#send(from, { type: 'log-piece', request, piece });
   }
 
   onPiece({ request, piece }: MessageOf<'log-piece'>): void {
-    this.#waiting.get(request)?.(piece);
+    this.#pending.get(request)?.(piece);
   }
 }

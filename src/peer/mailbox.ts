@@ -2,63 +2,66 @@ import type { Now, PeerId } from '../protocol/values/ids.ts';
 import type { Core } from './core/core.ts';
 import type { Effect, Input } from './core/step/io.ts';
 import type { DurableRecord } from './core/step/stored.ts';
-import { Lanes } from './lanes.ts';
+import { FairQueue } from './lanes.ts';
 import type { MemberRateLimiter } from './rate-limiter.ts';
-import { SleepWatch } from './sleep.ts';
+import { SleepDetector } from './sleep.ts';
 import type { Store } from './store/store.ts';
 
 type Action = Exclude<Effect, { type: 'persist' }>;
-/** An input, or a function that makes it when its turn comes. Null: there is none after all. */
-type Waiting = Input | (() => Input | null);
+/** An input, or a function that produces it when it is dequeued. The function returns null to skip the input. */
+type QueuedInput = Input | (() => Input | null);
 
-export interface MailboxParts {
+export interface MailboxDeps {
   readonly core: Pick<Core, 'step'>;
   readonly store: Pick<Store, 'write'>;
   readonly now: () => Now;
-  readonly allowances: Pick<MemberRateLimiter, 'isGreedy' | 'onAnswers'>;
-  /** Carries out the effects of a batch of steps, in order. Everything that the steps persisted is on disk by then. */
+  readonly rateLimiter: Pick<MemberRateLimiter, 'isLowPriority' | 'onResponses'>;
+  /** Executes the effects of a batch of steps in order. Called after the batch's records are on disk. */
   readonly perform: (actions: readonly Action[]) => void;
-  /** A disk write failed. The peer must not send or do anything more, since its promises cannot be kept. */
+  /**
+   * Called when a disk write or a step fails. The peer must then stop sending and acting, because it can no longer keep
+   * its promises.
+   */
   readonly onFatal: (error: unknown) => void;
 }
 
 const isMessage = ({ type }: Effect): boolean => type === 'send' || type === 'broadcast';
 
-/** The number of inputs per batch: enough to share an fsync, few enough to answer quickly. */
-const maxBatch = 256;
-const maxLazy = 256;
+/** Maximum number of inputs per batch: large enough to amortize an fsync, small enough for low latency. */
+const maxBatchSize = 256;
+const maxLazyRecords = 256;
 
 /**
- * One mailbox, one step at a time. It first runs the steps for all waiting inputs, then writes their records with one
- * fsync, and then carries out the other effects in order. So a record is always on disk before any effect that follows
- * it. A record may be written before an effect of an earlier step. That does no harm: if the peer crashes in between,
- * it is as if it had crashed after the write.
+ * Feeds inputs to the core one at a time, with group commit. It runs the steps for a batch of inputs, writes their
+ * records with one fsync, and then executes the other effects in order. A record is therefore on disk before any effect
+ * that follows it. A record may be written before an effect of an earlier step. That is harmless: a crash in between
+ * looks like a crash right after the write.
  *
- * An fsync can take seconds, for example on an SD card or while an agent installs packages. Steps go on meanwhile, and
- * heartbeats do not wait for the disk, because a slow PC must not look like a dead one.
+ * An fsync can take seconds, for example on an SD card or while an agent installs packages. Steps continue meanwhile,
+ * and heartbeats bypass the wait, so that a slow PC does not look dead.
  */
 export class Mailbox {
-  readonly #parts: MailboxParts;
-  readonly #sleep = new SleepWatch();
-  /** By the member that has sent them. Null: this PC itself. */
-  readonly #waiting: Lanes<PeerId | null, Waiting>;
-  /** Written with the next fsync. Lazy records wait until there is one. */
+  readonly #deps: MailboxDeps;
+  readonly #sleepDetector = new SleepDetector();
+  /** Queued inputs by sender. Null is the local peer. */
+  readonly #queue: FairQueue<PeerId | null, QueuedInput>;
+  /** Records for the next fsync. Lazy records do not trigger an fsync until there are `maxLazyRecords`. */
   #records: DurableRecord[] = [];
   #mustWrite = false;
-  /** Carried out once these records are written. */
+  /** Effects that wait until `#records` is written. */
   #actions: Action[] = [];
   #isScheduled = false;
   #writing: Promise<void> | null = null;
   #closed = false;
 
-  constructor(parts: MailboxParts) {
-    this.#parts = parts;
-    this.#waiting = new Lanes((from) => from !== null && parts.allowances.isGreedy(from));
+  constructor(deps: MailboxDeps) {
+    this.#deps = deps;
+    this.#queue = new FairQueue((from) => from !== null && deps.rateLimiter.isLowPriority(from));
   }
 
-  put(waiting: Waiting, from: PeerId | null = null): void {
+  put(queued: QueuedInput, from: PeerId | null = null): void {
     if (this.#closed) return;
-    this.#waiting.add(from, waiting);
+    this.#queue.add(from, queued);
     this.#schedule();
   }
 
@@ -66,67 +69,70 @@ export class Mailbox {
     return this.#closed;
   }
 
-  /** How many inputs from this member wait. */
+  /** Returns the number of queued inputs from this member. */
   count(from: PeerId): number {
-    return this.#waiting.count(from);
+    return this.#queue.count(from);
   }
 
-  /** Carries out effects that did not come from an input, such as those of the start. @throws StoreError */
+  /**
+   * Executes effects that did not come from an input, such as the startup effects.
+   * @throws StoreError
+   */
   async perform(effects: readonly Effect[]): Promise<void> {
-    this.#take(effects);
+    this.#processEffects(effects);
     await this.#writing;
   }
 
-  /** Drops new inputs, and writes the lazy records. */
+  /** Stops accepting inputs and flushes the lazy records. */
   async close(): Promise<void> {
-    this.#drop();
-    if (this.#records.length > 0) await this.#parts.store.write(this.#records.splice(0));
+    this.#stopAccepting();
+    if (this.#records.length > 0) await this.#deps.store.write(this.#records.splice(0));
   }
 
-  #drop(): void {
+  #stopAccepting(): void {
     this.#closed = true;
-    this.#waiting.clear();
+    this.#queue.clear();
   }
 
   #fail(error: unknown): void {
-    this.#drop();
-    // These follow a step or a write that has failed, so they must not reach the disk.
+    this.#stopAccepting();
+    // Discard pending records: they follow a failed step or write and must not reach the disk.
     this.#records = [];
-    this.#parts.onFatal(error);
+    this.#deps.onFatal(error);
   }
 
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Runs after everything that has already arrived, so that it is handled in one batch.
+    // Defer, so that all inputs that have already arrived join one batch.
     setImmediate(() => {
       this.#isScheduled = false;
       try {
-        this.#take(this.#waiting.take(maxBatch).flatMap(([from, waiting]) => this.#handle(from, waiting)));
-        if (!this.#waiting.isEmpty) this.#schedule();
+        this.#processEffects(this.#queue.take(maxBatchSize).flatMap(([from, queued]) => this.#handle(from, queued)));
+        if (!this.#queue.isEmpty) this.#schedule();
       } catch (error) {
         this.#fail(error);
       }
     });
   }
 
-  #handle(from: PeerId | null, waiting: Waiting): readonly Effect[] {
-    const input = typeof waiting === 'function' ? waiting() : waiting;
+  #handle(from: PeerId | null, queued: QueuedInput): readonly Effect[] {
+    const input = typeof queued === 'function' ? queued() : queued;
     if (input === null) return [];
     const effects = this.#step(input);
-    if (from !== null) this.#parts.allowances.onAnswers(from, effects.filter(isMessage).length);
+    if (from !== null) this.#deps.rateLimiter.onResponses(from, effects.filter(isMessage).length);
     return effects;
   }
 
-  /** After a sleep, the core gets `woke` before any other input. */
+  /** Runs one step. After a sleep, first delivers a `woke` input. */
   #step(input: Input): readonly Effect[] {
-    const now = this.#parts.now();
-    const lostMs = this.#sleep.look(now);
-    const woken = lostMs === 0 ? [] : this.#parts.core.step({ type: 'woke', lostMs }, now);
-    return [...woken, ...this.#parts.core.step(input, now)];
+    const now = this.#deps.now();
+    const lostMs = this.#sleepDetector.check(now);
+    const wakeEffects = lostMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs }, now);
+    return [...wakeEffects, ...this.#deps.core.step(input, now)];
   }
 
-  #take(effects: readonly Effect[]): void {
+  #processEffects(effects: readonly Effect[]): void {
     const actions: Action[] = [];
     for (const effect of effects) {
       if (effect.type !== 'persist') {
@@ -136,35 +142,37 @@ export class Mailbox {
       this.#records.push(effect.record);
       this.#mustWrite ||= !effect.lazy;
     }
-    this.#mustWrite ||= this.#records.length >= maxLazy;
-    if (this.#writing === null && !this.#mustWrite) return this.#carryOut(actions);
-    this.#carryOut(actions.filter(isSignOfLife));
-    this.#actions.push(...actions.filter((action) => !isSignOfLife(action)));
+    this.#mustWrite ||= this.#records.length >= maxLazyRecords;
+    if (this.#writing === null && !this.#mustWrite) return this.#execute(actions);
+    this.#execute(actions.filter(isHeartbeatAction));
+    this.#actions.push(...actions.filter((action) => !isHeartbeatAction(action)));
     if (this.#writing !== null) return;
-    this.#writing = this.#write();
+    this.#writing = this.#flush();
     this.#writing.catch((error) => this.#fail(error));
   }
 
-  /** Writes what has come together, until nothing is left that waits for the disk. */
-  async #write(): Promise<void> {
+  /** Writes records and executes the effects that waited for them, until nothing is pending. */
+  async #flush(): Promise<void> {
     while (this.#mustWrite || this.#actions.length > 0) {
       const actions = this.#actions.splice(0);
       if (this.#mustWrite) {
         this.#mustWrite = false;
-        await this.#parts.store.write(this.#records.splice(0));
+        await this.#deps.store.write(this.#records.splice(0));
       }
-      this.#carryOut(actions);
+      this.#execute(actions);
     }
     this.#writing = null;
   }
 
-  #carryOut(actions: readonly Action[]): void {
-    if (!this.#closed && actions.length > 0) this.#parts.perform(actions);
+  #execute(actions: readonly Action[]): void {
+    if (!this.#closed && actions.length > 0) this.#deps.perform(actions);
   }
 }
 
-/** A worker's heartbeats and their answers rely on no record. Neither does the timer of the next one. */
-function isSignOfLife(action: Action): boolean {
+/**
+ * Whether the action is a heartbeat, its ack or its timer. These depend on no record and need not wait for the disk.
+ */
+function isHeartbeatAction(action: Action): boolean {
   if (action.type === 'set-timer') return action.timer.type === 'work';
   return action.type === 'send' && (action.message.type === 'heartbeat' || action.message.type === 'heartbeat-ack');
 }

@@ -1,30 +1,33 @@
-import { decodeGossip, decodeHello, decodeMessage, openFrame } from '../protocol/codec.ts';
-import { type Hello, type IncompatiblePeer, protocols } from '../protocol/mesh/hello.ts';
+import { decodeGossip, decodeHello, decodeMessage, splitFrame } from '../protocol/codec.ts';
+import { type Hello, type IncompatiblePeer, supportedProtocols } from '../protocol/mesh/hello.ts';
 import {
-  isGenuine,
-  isVouchedFor,
+  isValidMeshKey,
+  isValidVoucher,
   type Member,
-  openMember,
+  type MembershipStatus,
   type SignedMember,
-  type Standing,
+  verifyMember,
 } from '../protocol/mesh/member.ts';
 import type { Gossip, Message } from '../protocol/messages.ts';
-import { openTask, type SignedRecord, type Task, taskIdOf, type Verify } from '../protocol/record.ts';
+import { type SignedRecord, type Task, taskIdOf, type Verify, verifyTask } from '../protocol/record.ts';
 import type { PeerId, TaskId, WallMs } from '../protocol/values/ids.ts';
-import { keepNewest } from '../protocol/values/keep-newest.ts';
-import type { Received, ReceivedGossip } from './core/step/io.ts';
+import { setBounded } from '../protocol/values/keep-newest.ts';
+import type { ReceivedGossip, ReceivedMessage } from './core/step/io.ts';
 
-export interface FilterParts {
+export interface NetworkFilterDeps {
   readonly verify: Verify;
   readonly wallMs: () => WallMs;
-  readonly standing: (peer: PeerId) => Standing;
-  /** A known record is not checked again, since its id is the hash of its bytes. */
+  readonly standing: (peer: PeerId) => MembershipStatus;
+  /** Looks up a task, so that a known record is not verified again. A task's id is the hash of its record. */
   readonly knownTask: (id: TaskId) => Task | null;
-  /** A member is there that works on labelled issues, but has no protocol in common with this program. */
+  /**
+   * Called for a member that shares no protocol version with this peer and takes over the polling of watched
+   * repositories.
+   */
   readonly onIncompatible: (peer: PeerId, other: IncompatiblePeer) => void;
-  /** A member has sent something that is not valid. */
+  /** Called when a member sends invalid data. */
   readonly onForged: (peer: PeerId) => void;
-  readonly log: (level: 'debug' | 'warn', event: string, facts: Readonly<Record<string, unknown>>) => void;
+  readonly log: (level: 'debug' | 'warn', event: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
 export interface RejectedMessage {
@@ -32,52 +35,52 @@ export interface RejectedMessage {
   readonly reason: string;
 }
 
-/** Refused peers shown in `status`. The oldest are dropped first. */
+/** Maximum number of refused peers to show in `status`. The oldest are evicted first. */
 const maxRefused = 32;
-/** Hellos of links that are being opened, including some that failed. As many members are remembered that sent nonsense. */
+/** Maximum number of cached hellos, including those of links that failed to open. Also limits `#loggedOffenses`. */
 const maxHellos = 1_024;
 
 /**
- * Checks what comes from the network before the core sees it: which peers are accepted, and which bytes are valid
- * messages and signed records. Gossip of a refused peer is ignored too, even if others pass it on.
+ * Validates network input before the core sees it: decides which peers are accepted, decodes messages, and verifies
+ * signed records. Gossip from a refused peer is ignored even if other peers relay it.
  */
 export class NetworkFilter {
-  readonly #parts: FilterParts;
+  readonly #deps: NetworkFilterDeps;
   readonly #hellos = new Map<PeerId, Hello>();
   readonly #refused = new Map<PeerId, string>();
-  /** Members with something that was not valid, by kind. */
-  readonly #blamed = new Map<string, true>();
+  /** The (event, peer) pairs of invalid data that were already logged. */
+  readonly #loggedOffenses = new Map<string, true>();
 
-  constructor(parts: FilterParts) {
-    this.#parts = parts;
+  constructor(deps: NetworkFilterDeps) {
+    this.#deps = deps;
   }
 
-  /** Null if the peer is accepted, otherwise the reason for the refusal. */
+  /** Checks a peer's hello. Returns null to accept the peer, or the reason to refuse it. */
   accept(from: PeerId, bytes: Uint8Array): string | null {
-    const decoded = decodeHello(bytes, this.#parts.wallMs());
+    const decoded = decodeHello(bytes, this.#deps.wallMs());
     const reason = !decoded.ok
       ? decoded.reason
       : decoded.value.advert.peer !== from
         ? 'its hello names another peer'
-        : this.#whyNotMember(from, decoded.value);
+        : this.#checkMembership(from, decoded.value);
     if (decoded.ok && reason === null) {
-      keepNewest(this.#hellos, from, decoded.value, maxHellos);
+      setBounded(this.#hellos, from, decoded.value, maxHellos);
       this.#refused.delete(from);
       return null;
     }
-    if ('other' in decoded && comesFirst(decoded.other)) this.#parts.onIncompatible(from, decoded.other);
-    // It is asked again from time to time, but named only once.
-    const isKnown = this.#refused.get(from) === reason;
-    keepNewest(this.#refused, from, reason ?? '', maxRefused);
-    this.#parts.log(isKnown ? 'debug' : 'warn', 'peer-refused', { peer: from, reason });
+    if ('other' in decoded && shouldYieldTo(decoded.other)) this.#deps.onIncompatible(from, decoded.other);
+    // A refused peer reconnects periodically, so warn only once per reason.
+    const isRepeat = this.#refused.get(from) === reason;
+    setBounded(this.#refused, from, reason ?? '', maxRefused);
+    this.#deps.log(isRepeat ? 'debug' : 'warn', 'peer-refused', { peer: from, reason });
     return reason;
   }
 
-  #whyNotMember(from: PeerId, { voucher, role, advert }: Hello): string | null {
-    const { standing, verify } = this.#parts;
+  #checkMembership(from: PeerId, { voucher, role, advert }: Hello): string | null {
+    const { standing, verify } = this.#deps;
     if (standing(from) === 'member') return null;
     const isClient = voucher !== undefined && role === 'client' && standing(voucher.by) === 'member';
-    if (isClient && isVouchedFor(from, voucher, verify)) return null;
+    if (isClient && isValidVoucher(from, voucher, verify)) return null;
     return `${advert.name} is not a member: run \`peer invite\` on this PC and \`peer join\` there`;
   }
 
@@ -89,70 +92,70 @@ export class NetworkFilter {
     return [...this.#refused].map(([peer, reason]) => ({ peer, reason }));
   }
 
-  /** The parts of a frame: see `message`. */
-  parts(from: PeerId, bytes: Uint8Array): readonly unknown[] {
-    const frame = openFrame(bytes);
+  /** Splits a frame into raw messages for `parseMessage`. */
+  splitFrame(from: PeerId, bytes: Uint8Array): readonly unknown[] {
+    const frame = splitFrame(bytes);
     if (frame.ok) return frame.value;
-    this.#blame('warn', 'bad-frame', from, frame.reason);
+    this.#reportInvalid('warn', 'bad-frame', from, frame.reason);
     return [];
   }
 
-  message(from: PeerId, part: unknown): Message | null {
-    const message = decodeMessage(part, this.#parts.wallMs());
+  parseMessage(from: PeerId, rawMessage: unknown): Message | null {
+    const message = decodeMessage(rawMessage, this.#deps.wallMs());
     if (message.ok) return message.value;
-    this.#blame('debug', 'bad-message', from, message.reason);
+    this.#reportInvalid('debug', 'bad-message', from, message.reason);
     return null;
   }
 
-  gossip(from: PeerId, bytes: Uint8Array): ReceivedGossip | null {
-    if (this.#refused.has(from) || this.#parts.standing(from) === 'removed') return null;
-    const decoded = decodeGossip(bytes, this.#parts.wallMs());
-    if (decoded.ok) return this.#openedGossip(from, decoded.value);
-    this.#blame('debug', 'bad-gossip', from, decoded.reason);
+  parseGossip(from: PeerId, bytes: Uint8Array): ReceivedGossip | null {
+    if (this.#refused.has(from) || this.#deps.standing(from) === 'removed') return null;
+    const decoded = decodeGossip(bytes, this.#deps.wallMs());
+    if (decoded.ok) return this.#verifyGossip(from, decoded.value);
+    this.#reportInvalid('debug', 'bad-gossip', from, decoded.reason);
     return null;
   }
 
-  /** The message with its record verified, or null if the record is not valid. */
-  opened(from: PeerId, message: Exclude<Message, { type: 'log-query' | 'log-piece' }>): Received | null {
+  /** Verifies the signed data in a message. Returns null if it carries an invalid task record. */
+  verifyMessage(from: PeerId, message: Exclude<Message, { type: 'log-query' | 'log-piece' }>): ReceivedMessage | null {
     if (message.type === 'members') {
-      const isSound = message.key !== null && isGenuine(message.key, this.#parts.verify);
-      return { ...message, members: this.#members(message.members), key: isSound ? message.key : null };
+      const isKeyValid = message.key !== null && isValidMeshKey(message.key, this.#deps.verify);
+      return { ...message, members: this.#verifyMembers(message.members), key: isKeyValid ? message.key : null };
     }
     if (message.type !== 'task') return message;
-    const task = this.#open(from, message.record);
+    const task = this.#verifyTask(from, message.record);
     return task && { type: 'task', task };
   }
 
-  /** Without those whose signature is wrong. */
-  #members(signed: readonly SignedMember[]): readonly Member[] {
-    const { verify, wallMs } = this.#parts;
-    return signed.flatMap((one) => openMember(one, verify, wallMs()) ?? []);
+  /** Drops member entries with an invalid signature. */
+  #verifyMembers(signed: readonly SignedMember[]): readonly Member[] {
+    const { verify, wallMs } = this.#deps;
+    return signed.flatMap((member) => verifyMember(member, verify, wallMs()) ?? []);
   }
 
-  #openedGossip(from: PeerId, gossip: Gossip): ReceivedGossip | null {
+  #verifyGossip(from: PeerId, gossip: Gossip): ReceivedGossip | null {
     if (gossip.type !== 'task') return gossip;
-    const task = this.#open(from, gossip.record);
+    const task = this.#verifyTask(from, gossip.record);
     return task && { type: 'task', task };
   }
 
-  #open(from: PeerId, record: SignedRecord): Task | null {
-    const known = this.#parts.knownTask(taskIdOf(record.bytes));
-    if (known !== null) return known;
-    const task = openTask(record, this.#parts.verify, this.#parts.wallMs());
+  #verifyTask(from: PeerId, record: SignedRecord): Task | null {
+    const cached = this.#deps.knownTask(taskIdOf(record.bytes));
+    if (cached !== null) return cached;
+    const task = verifyTask(record, this.#deps.verify, this.#deps.wallMs());
     if (!('invalid' in task)) return task;
-    this.#blame('warn', 'bad-record', from, task.invalid);
+    this.#reportInvalid('warn', 'bad-record', from, task.invalid);
     return null;
   }
 
-  /** Names each member only once: its program may have gone wrong, and send thousands of them. */
-  #blame(level: 'debug' | 'warn', event: string, peer: PeerId, reason: string): void {
+  /** Logs invalid data from a member. Repeats go to the debug level, because a faulty peer may send thousands. */
+  #reportInvalid(level: 'debug' | 'warn', event: string, peer: PeerId, reason: string): void {
     const kind = `${event} ${peer}`;
-    this.#parts.log(this.#blamed.has(kind) ? 'debug' : level, event, { peer, reason });
-    keepNewest(this.#blamed, kind, true, maxHellos);
-    this.#parts.onForged(peer);
+    this.#deps.log(this.#loggedOffenses.has(kind) ? 'debug' : level, event, { peer, reason });
+    setBounded(this.#loggedOffenses, kind, true, maxHellos);
+    this.#deps.onForged(peer);
   }
 }
 
-/** Whether this program leaves the watched repositories to the other one. Of two programs, exactly one does. */
-const comesFirst = ({ role, highest, givesWay }: IncompatiblePeer): boolean =>
-  role === 'peer' && (highest > protocols.highest || !givesWay);
+/** Whether this peer leaves the watched repositories to the incompatible peer. Exactly one of the two yields. */
+const shouldYieldTo = ({ role, highest, givesWay }: IncompatiblePeer): boolean =>
+  role === 'peer' && (highest > supportedProtocols.highest || !givesWay);

@@ -1,12 +1,12 @@
-import { encodeMessage, frameOf } from '../protocol/codec.ts';
+import { encodeMessage, joinIntoFrame } from '../protocol/codec.ts';
 import type { Message } from '../protocol/messages.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 
-/** Space for the start of a frame's array. */
-const headBytes = 5;
+/** Bytes reserved for the CBOR array header of a frame. */
+const frameHeaderBytes = 5;
 
-/** Collects the messages of one batch of steps to each peer, in order, so that they share a frame. */
+/** Buffers the outgoing messages of one batch of steps, in order and per recipient, so that they can share a frame. */
 export class Outbox {
   readonly #byPeer = new Map<PeerId, Message[]>();
 
@@ -16,33 +16,33 @@ export class Outbox {
     else messages.push(message);
   }
 
-  /** A message to several peers is encoded only once. */
+  /** Sends all buffered messages. A message with several recipients is encoded only once. */
   flush(send: (to: PeerId, frame: Uint8Array) => void): void {
     const encoded = new Map<Message, Uint8Array>();
-    const bytesOf = (message: Message): Uint8Array => {
+    const encodeCached = (message: Message): Uint8Array => {
       const bytes = encoded.get(message) ?? encodeMessage(message);
       encoded.set(message, bytes);
       return bytes;
     };
     for (const [to, messages] of this.#byPeer) {
-      for (const parts of split(messages.map(bytesOf))) send(to, frameOf(parts));
+      for (const group of splitIntoFrames(messages.map(encodeCached))) send(to, joinIntoFrame(group));
     }
     this.#byPeer.clear();
   }
 }
 
-/** As few frames as the limits allow, in order. A message above the limit gets its own frame. */
-function split(messages: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
+/** Groups the messages, in order, into as few frames as the limits allow. An oversized message gets its own frame. */
+function splitIntoFrames(messages: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
   const frames: Uint8Array[][] = [[]];
-  let bytes = headBytes;
+  let bytes = frameHeaderBytes;
   for (const message of messages) {
-    const last = frames.at(-1) ?? [];
-    const isFull = bytes + message.length > Limits.batch || last.length >= Limits.messagesPerFrame;
-    if (last.length > 0 && isFull) {
+    const currentFrame = frames.at(-1) ?? [];
+    const isFull = bytes + message.length > Limits.batch || currentFrame.length >= Limits.messagesPerFrame;
+    if (currentFrame.length > 0 && isFull) {
       frames.push([message]);
-      bytes = headBytes + message.length;
+      bytes = frameHeaderBytes + message.length;
     } else {
-      last.push(message);
+      currentFrame.push(message);
       bytes += message.length;
     }
   }

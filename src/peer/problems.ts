@@ -1,102 +1,104 @@
 import { oneLine } from '../base/lines.ts';
 import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkFix } from '../base/systems/macos.ts';
-import { type PeerId, shortPeer } from '../protocol/values/ids.ts';
+import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { ConnectionObstacle } from './network/obstacles.ts';
 
-/** People do not set clocks to the second, and a few minutes make no difference. */
-const toleranceMs = 5 * 60_000;
+/** Clock skew up to this value is not reported: a few minutes do no harm. */
+const maxClockSkewMs = 5 * 60_000;
 
-/** In characters. */
-const maxReason = 200;
+const maxReasonLength = 200;
 
 export type ClockProblem =
-  /** This clock differs from the majority of the mesh. */
+  /** The clock of the named PC differs from the majority of the mesh. `isHere` is true for the local PC. */
   | { readonly type: 'clock-off'; readonly name: string; readonly isHere: boolean; readonly aheadMs: number }
-  /** There is no majority, so nobody can tell which clock is wrong. */
+  /** The clocks disagree and no majority exists, so the wrong clock cannot be identified. */
   | { readonly type: 'clocks-differ'; readonly names: readonly string[]; readonly byMs: number };
 
-/** The mesh is closed, and this PC is not on its list. */
+/** The mesh is invite-only, and this PC is not on its member list. */
 interface LockedOut {
   readonly type: 'locked-out';
   readonly mesh: string;
 }
 
-/** A PC asks too much of the others. */
+/** A PC overloads the other PCs. */
 export type ExcessProblem =
-  /** It sends so much that it had to wait. */
+  /** The PC sends too many messages and was rate limited. */
   | { readonly type: 'sends-too-much'; readonly name: string }
-  /** It has submitted so many tasks that are still open that no more are taken from it. */
+  /** The PC has too many open tasks, so its new submissions are rejected. */
   | { readonly type: 'too-many-open'; readonly name: string; readonly isHere: boolean };
 
-/** Background work keeps failing. */
-interface Failing {
+/** A background job fails repeatedly. */
+interface RepeatedFailure {
   readonly type: 'keeps-failing';
   readonly name: string;
   readonly reason: string;
 }
 
-/** An earlier start had a sandbox. `reason` includes the fix. */
+/** The sandbox worked at an earlier start but is now unavailable. `reason` includes the fix. */
 interface SandboxGone {
   readonly type: 'sandbox-gone';
   readonly reason: string;
 }
 
-/** Something a person must fix before the PCs can work together. */
-export type Problem = ConnectionObstacle | ClockProblem | ExcessProblem | LockedOut | Failing | SandboxGone;
+/** A problem that the user must fix before the PCs can work together. */
+export type Problem = ConnectionObstacle | ClockProblem | ExcessProblem | LockedOut | RepeatedFailure | SandboxGone;
 
-interface Signs {
+interface NetworkSymptoms {
   readonly isRefused: boolean;
   readonly obstacles: readonly ConnectionObstacle[];
-  /** The peers that send too much. */
+  /** The peers that were recently rate limited. */
   readonly slowed: readonly PeerId[];
 }
 
-export function problemsOf(
+/** Collects the current problems of a peer. */
+export function findPeerProblems(
   peer: { readonly self: PeerId; readonly mesh: string; view(): View },
-  { isRefused, obstacles, slowed }: Signs,
+  { isRefused, obstacles, slowed }: NetworkSymptoms,
 ): readonly Problem[] {
   const view = peer.view();
   const names = new Map(view.names());
-  const nameOf = (id: PeerId): string => names.get(id) ?? shortPeer(id);
-  // After the loss of its store, a PC still has the key, but its new identity is not on the list.
-  const isUnlisted = !view.isOpen() && !view.members().some((one) => one.peer === peer.self);
+  const nameOf = (id: PeerId): string => names.get(id) ?? shortPeerId(id);
+  // A PC that lost its store still has the mesh key, but its new identity is not on the member list.
+  const isUnlisted = !view.isOpen() && !view.members().some((member) => member.peer === peer.self);
   return [
     ...(isRefused || isUnlisted ? [{ type: 'locked-out', mesh: peer.mesh } as const] : []),
-    ...withoutEffects(obstacles),
+    ...dropSecondaryObstacles(obstacles),
     ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
-    ...clockProblems(view.clocks()),
+    ...findClockProblems(view.clocks()),
     ...slowed.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
-    ...view.crowded().map((id) => ({ type: 'too-many-open' as const, name: nameOf(id), isHere: id === peer.self })),
+    ...view
+      .peersAtTaskLimit()
+      .map((id) => ({ type: 'too-many-open' as const, name: nameOf(id), isHere: id === peer.self })),
   ];
 }
 
-/** If this PC cannot send, the others and their firewalls are not to blame. */
-export const withoutEffects = (obstacles: readonly ConnectionObstacle[]): readonly ConnectionObstacle[] =>
+/** Drops secondary symptoms: if this PC cannot send at all, unreachable peers and their firewalls are not the cause. */
+export const dropSecondaryObstacles = (obstacles: readonly ConnectionObstacle[]): readonly ConnectionObstacle[] =>
   obstacles.some(({ type }) => type === 'sending-refused')
     ? obstacles.filter(({ type }) => type !== 'no-answer' && type !== 'takes-no-connection')
     : obstacles;
 
-/** The clocks that are wrong, judged by the peers that are up. */
-export function clockProblems(clocks: readonly PeerClock[]): readonly ClockProblem[] {
-  const agreeing = (aheadMs: number) => clocks.filter((one) => Math.abs(one.aheadMs - aheadMs) <= toleranceMs);
-  const right = clocks.find(({ aheadMs }) => agreeing(aheadMs).length * 2 > clocks.length);
-  if (right !== undefined) {
+/** Finds wrong clocks by comparing the clocks of the online peers. */
+export function findClockProblems(clocks: readonly PeerClock[]): readonly ClockProblem[] {
+  const clocksNear = (aheadMs: number) => clocks.filter((clock) => Math.abs(clock.aheadMs - aheadMs) <= maxClockSkewMs);
+  const majorityClock = clocks.find(({ aheadMs }) => clocksNear(aheadMs).length * 2 > clocks.length);
+  if (majorityClock !== undefined) {
     return clocks
-      .map((clock) => ({ type: 'clock-off' as const, ...clock, aheadMs: clock.aheadMs - right.aheadMs }))
-      .filter(({ aheadMs }) => Math.abs(aheadMs) > toleranceMs);
+      .map((clock) => ({ type: 'clock-off' as const, ...clock, aheadMs: clock.aheadMs - majorityClock.aheadMs }))
+      .filter(({ aheadMs }) => Math.abs(aheadMs) > maxClockSkewMs);
   }
   if (clocks.length === 0) return [];
-  const times = clocks.map(({ aheadMs }) => aheadMs);
-  const byMs = Math.max(...times) - Math.min(...times);
+  const offsets = clocks.map(({ aheadMs }) => aheadMs);
+  const byMs = Math.max(...offsets) - Math.min(...offsets);
   return [{ type: 'clocks-differ', names: clocks.map(({ name }) => name), byMs }];
 }
 
-/** A problem and its fix on one line: `heard laptop (10.0.0.7), but it takes no connection on TCP 4001: …`. */
-export function problemText(problem: Problem): string {
+/** Formats a problem and its fix as one line: `heard laptop (10.0.0.7), but it takes no connection on TCP 4001: …`. */
+export function formatProblem(problem: Problem): string {
   switch (problem.type) {
     case 'takes-no-connection': {
       const { name, host, port } = problem;
@@ -127,11 +129,11 @@ export function problemText(problem: Problem): string {
     case 'sandbox-gone':
       return `the sandbox of this PC is gone, so it takes no work: ${problem.reason}; then run \`peer restart\`, or start with \`--sandbox off\` to work without one`;
     case 'keeps-failing':
-      return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReason)}): the peer keeps trying, and its log has the details`;
+      return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReasonLength)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {
       const { name, isHere, aheadMs } = problem;
-      const where = isHere ? "this PC's clock" : `${name}'s clock`;
-      return `${where} is ${spanText(aheadMs)} ${aheadMs > 0 ? 'ahead' : 'behind'}: set it, for example by \`sudo timedatectl set-ntp true\``;
+      const clockLabel = isHere ? "this PC's clock" : `${name}'s clock`;
+      return `${clockLabel} is ${formatTimeSpan(aheadMs)} ${aheadMs > 0 ? 'ahead' : 'behind'}: set it, for example by \`sudo timedatectl set-ntp true\``;
     }
     case 'sends-too-much':
       return `${problem.name} sends far more than the mesh needs, so this PC hears it more slowly: restart the peer there, and update it if that does not help`;
@@ -140,7 +142,7 @@ export function problemText(problem: Problem): string {
         ? `${Limits.openTasks} tasks that were submitted on this PC are still open, which is the limit, so labelled issues wait: end what nobody needs with \`peer cancel\`, or wait`
         : `${problem.name} has submitted ${2 * Limits.openTasks} tasks that are still open, so this PC takes no more from it: stop what submits them there, and end them with \`peer cancel\``;
     case 'clocks-differ':
-      return `the clocks of ${problem.names.join(' and ')} are ${spanText(problem.byMs)} apart: set the wrong one, for example by \`sudo timedatectl set-ntp true\``;
+      return `the clocks of ${problem.names.join(' and ')} are ${formatTimeSpan(problem.byMs)} apart: set the wrong one, for example by \`sudo timedatectl set-ntp true\``;
   }
 }
 
@@ -150,8 +152,8 @@ const units = [
   ['minute', 60_000],
 ] as const;
 
-/** In the largest unit that gives at least 2. */
-function spanText(ms: number): string {
+/** Formats a duration in the largest unit that gives a value of at least 2, such as `36 hours`. */
+function formatTimeSpan(ms: number): string {
   const [unit, unitMs] = units.find(([, size]) => Math.abs(ms) >= 2 * size) ?? units[2];
   return `${Math.round(Math.abs(ms) / unitMs)} ${unit}s`;
 }

@@ -1,100 +1,101 @@
 import type { PeerId } from '../protocol/values/ids.ts';
-import { keepNewest } from '../protocol/values/keep-newest.ts';
+import { setBounded } from '../protocol/values/keep-newest.ts';
 
-/** Counted in units: each message is one, and so are each KB and each message that answers it. */
+/** Rate limit per member, in cost units. Each message, each KB and each message sent in response costs one unit. */
 export interface MemberLimit {
-  /** What a member may use in the long run. */
+  /** Sustained rate, in units per second. */
   readonly perSecond: number;
-  /** What it may use at once before it has to wait. */
-  readonly most: number;
-  /** If it has used more than this, the others come first. */
-  readonly much: number;
+  /** Burst size: a member whose usage exceeds this value is throttled. */
+  readonly burst: number;
+  /** A member whose usage exceeds this value is served after the other members. */
+  readonly lowPriorityThreshold: number;
 }
 
 /**
- * A healthy PC never has to wait. In a simulated mesh of 50 PCs that got 100 tasks at once, nobody used more than `much`.
- * 10,000 tasks of 4 KB that a PC sends at once are 20,000 messages and 40,000 KB, so 60,000 units.
+ * The default is high enough that a healthy PC is never throttled. In a simulated mesh of 50 PCs that got 100 tasks at
+ * once, no member exceeded `lowPriorityThreshold`. A burst of 10,000 tasks of 4 KB is 20,000 messages and 40,000 KB, or
+ * 60,000 units.
  */
-export const usualAllowance: MemberLimit = { perSecond: 2_000, most: 200_000, much: 20_000 };
+export const defaultMemberLimit: MemberLimit = { perSecond: 2_000, burst: 200_000, lowPriorityThreshold: 20_000 };
 
-/** What a message costs that no healthy PC sends, in addition. */
-const forged = 10;
-/** Gossip costs more than other messages: its signature is checked, and it is passed on. */
-const gossiped = 10;
-/** How long people see that a member had to wait. */
-const showMs = 10 * 60_000;
-/** A mesh has far fewer members. */
-const mostMembers = 1_024;
+/** Extra cost of an invalid message, which a healthy PC never sends. */
+const invalidMessageCost = 10;
+/** Gossip costs more than other messages, because the peer verifies its signature and forwards it. */
+const gossipCost = 10;
+/** How long a throttled member is reported to the user. */
+const reportThrottledForMs = 10 * 60_000;
+/** Bounds memory use. A real mesh has far fewer members. */
+const maxTrackedMembers = 1_024;
 
-interface Account {
-  readonly used: number;
+interface Bucket {
+  readonly usage: number;
   readonly at: number;
-  /** When it last had to wait. */
-  readonly waitedAt: number;
+  /** When the member was last throttled. */
+  readonly throttledAt: number;
 }
 
 /**
- * What each other member has used of this peer's time. Its program may have gone wrong, and repeat or forge messages as
- * fast as it can. It is then heard more slowly, and the others do not wait for it. Nothing that it sends on its link is
- * dropped, and it can catch up.
+ * Leaky-bucket rate limiter for incoming messages, with one bucket per member. A faulty member may repeat or forge
+ * messages at full speed. The peer then reads from that member more slowly, so other members are not delayed. Messages
+ * on the member's direct connection are delayed but never dropped, so the member can catch up.
  */
 export class MemberRateLimiter {
-  readonly #allowance: MemberLimit;
+  readonly #limit: MemberLimit;
   readonly #now: () => number;
-  readonly #accounts = new Map<PeerId, Account>();
+  readonly #buckets = new Map<PeerId, Bucket>();
 
-  constructor(allowance: MemberLimit = usualAllowance, now: () => number = () => performance.now()) {
-    this.#allowance = allowance;
+  constructor(limit: MemberLimit = defaultMemberLimit, now: () => number = () => performance.now()) {
+    this.#limit = limit;
     this.#now = now;
   }
 
-  /** A frame with so many messages has arrived. */
-  onFrame(from: PeerId, messages: number, bytes: number): void {
-    this.#use(from, messages + bytes / 1_024);
+  /** Charges a member for a received frame. */
+  onFrame(from: PeerId, messageCount: number, bytes: number): void {
+    this.#charge(from, messageCount + bytes / 1_024);
   }
 
   onGossip(from: PeerId, bytes: number): void {
-    this.#use(from, gossiped + bytes / 1_024);
+    this.#charge(from, gossipCost + bytes / 1_024);
   }
 
-  /** One of its messages was not valid. */
+  /** Charges a member for an invalid message. */
   onForged(from: PeerId): void {
-    this.#use(from, forged);
+    this.#charge(from, invalidMessageCost);
   }
 
-  /** One of its messages has caused so many others. */
-  onAnswers(from: PeerId, messages: number): void {
-    if (messages > 0) this.#use(from, messages);
+  /** Charges a member for the messages that this peer sent in response to it. */
+  onResponses(from: PeerId, messageCount: number): void {
+    if (messageCount > 0) this.#charge(from, messageCount);
   }
 
-  /** Whether the others come first. */
-  isGreedy(member: PeerId): boolean {
-    return this.#usedBy(member) > this.#allowance.much;
+  /** Whether the member has used enough that other members should be served first. */
+  isLowPriority(member: PeerId): boolean {
+    return this.#currentUsage(member) > this.#limit.lowPriorityThreshold;
   }
 
-  /** How long the member has to wait before it is heard again. Usually 0. */
+  /** How long to wait before reading from the member again. Usually 0. */
   waitMs(member: PeerId): number {
-    const { most, perSecond } = this.#allowance;
-    return (Math.max(0, this.#usedBy(member) - most) / perSecond) * 1_000;
+    const { burst, perSecond } = this.#limit;
+    return (Math.max(0, this.#currentUsage(member) - burst) / perSecond) * 1_000;
   }
 
-  /** The members that had to wait lately. */
-  slowed(): readonly PeerId[] {
-    const since = this.#now() - showMs;
-    return [...this.#accounts].flatMap(([member, { waitedAt }]) => (waitedAt > since ? [member] : []));
+  /** Returns the members that were recently throttled. */
+  recentlyThrottled(): readonly PeerId[] {
+    const since = this.#now() - reportThrottledForMs;
+    return [...this.#buckets].flatMap(([member, { throttledAt }]) => (throttledAt > since ? [member] : []));
   }
 
-  #use(member: PeerId, units: number): void {
+  #charge(member: PeerId, units: number): void {
     const at = this.#now();
-    const used = this.#usedBy(member) + units;
-    const before = this.#accounts.get(member)?.waitedAt ?? Number.NEGATIVE_INFINITY;
-    const waitedAt = used > this.#allowance.most ? at : before;
-    keepNewest(this.#accounts, member, { used, at, waitedAt }, mostMembers);
+    const usage = this.#currentUsage(member) + units;
+    const previousThrottledAt = this.#buckets.get(member)?.throttledAt ?? Number.NEGATIVE_INFINITY;
+    const throttledAt = usage > this.#limit.burst ? at : previousThrottledAt;
+    setBounded(this.#buckets, member, { usage, at, throttledAt }, maxTrackedMembers);
   }
 
-  #usedBy(member: PeerId): number {
-    const account = this.#accounts.get(member);
-    if (account === undefined) return 0;
-    return Math.max(0, account.used - ((this.#now() - account.at) / 1_000) * this.#allowance.perSecond);
+  #currentUsage(member: PeerId): number {
+    const bucket = this.#buckets.get(member);
+    if (bucket === undefined) return 0;
+    return Math.max(0, bucket.usage - ((this.#now() - bucket.at) / 1_000) * this.#limit.perSecond);
   }
 }

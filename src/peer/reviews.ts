@@ -1,89 +1,91 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Task } from '../protocol/record.ts';
-import { fromBytes, toBytes } from '../protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../protocol/values/cbor.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import {
-  type ReviewNews,
   type ReviewRequest,
-  reviewNewsSchema,
+  type ReviewUpdate,
   reviewRequestSchema,
+  reviewUpdateSchema,
 } from '../protocol/values/review.ts';
 import type { PeerView } from './core/step/io.ts';
 import type { Network } from './network/network.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-/** Asks the free PCs that have the agent. Null if none of them has reviewed the work. */
-export type AskForReview = (
+/** Requests a review from the available PCs that have the agent. Resolves to null if no PC completes the review. */
+export type RequestReview = (
   request: ReviewRequest,
-  onNews: (news: ReviewNews) => void,
+  onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
-) => Promise<ReviewNews | null>;
+) => Promise<ReviewUpdate | null>;
 
-/** Reviews the work of another PC. Null if this one has no such agent, or is not free. */
-export type GiveReview = (
+/** Reviews the work of another PC. Returns null if this PC lacks the agent or is busy. */
+export type PerformReview = (
   task: Task,
   request: ReviewRequest,
   from: PeerId,
-  onNews: (news: ReviewNews) => void,
+  onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
-) => Promise<ReviewNews> | null;
+) => Promise<ReviewUpdate> | null;
 
-export interface ReviewsParts {
+export interface ReviewsDeps {
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly peers: () => readonly PeerView[];
   readonly taskOf: (id: TaskId) => Task | null;
-  readonly give: GiveReview;
-  /** What is left of this PC's budget for today. Null: there is none. */
-  readonly leftTodayUsd: () => number | null;
-  /** Counts a part of a review's cost for this PC. */
-  readonly spend: (usd: number) => Promise<unknown>;
-  /** How often the PC that reviews says how far it is. */
-  readonly newsEveryMs?: number;
+  readonly performReview: PerformReview;
+  /** Returns this PC's remaining budget for today, or null if it has no daily budget. */
+  readonly remainingTodayUsd: () => number | null;
+  /** Adds part of a review's cost to this PC's spending. */
+  readonly recordSpend: (usd: number) => Promise<unknown>;
+  /** How often the reviewing PC reports progress. */
+  readonly progressIntervalMs?: number;
 }
 
-/** The network aborts a transfer after 20 s without a chunk. */
-const usualNewsMs = 3_000;
-/** The PC that asked fetches the answer at once, or not at all. */
-const fetchedMs = 20_000;
-const maxRequest = 256 * 1024;
-const prefix = 'review/';
+/** Progress updates also act as a keep-alive: the network aborts a transfer after 20 s without a chunk. */
+const defaultProgressIntervalMs = 3_000;
+/** An accepted request expires after this time. The requester fetches the answer immediately or not at all. */
+const fetchTimeoutMs = 20_000;
+const maxRequestBytes = 256 * 1024;
+const transferPrefix = 'review/';
 
-/** Whether a transfer of this name is about a review. */
-export const isReview = (name: string): boolean => name.startsWith(prefix);
+/** Whether a transfer name belongs to a review. */
+export const isReviewTransfer = (name: string): boolean => name.startsWith(transferPrefix);
 
 /**
- * Lets an agent of another PC review finished work. The PCs talk as if they copied files: the request is a copy under a
- * new name, and the answer is what the other PC has under that name. Older versions refuse such a name.
+ * Lets an agent on another PC review finished work. Reviews reuse the file transfer protocol: the requester uploads the
+ * request under a new name, then downloads the answer under the same name. Older versions reject these names.
  *
- *   put review/ID request ─→ taken | refused          get review/ID ─→ news… end
+ *   put review/ID request ─→ accepted | rejected       get review/ID ─→ progress… result
  */
 export class Reviews {
-  readonly #parts: ReviewsParts;
-  /** What was taken and not fetched yet, by the name and the peer that asked. */
-  readonly #taken = new Map<string, ReviewRequest>();
+  readonly #deps: ReviewsDeps;
+  /** Accepted requests whose answer has not been fetched yet, keyed by requester and transfer name. */
+  readonly #pendingRequests = new Map<string, ReviewRequest>();
 
-  constructor(parts: ReviewsParts) {
-    this.#parts = parts;
+  constructor(deps: ReviewsDeps) {
+    this.#deps = deps;
   }
 
-  /** Asks one free PC after another, until one of them has reviewed the work. */
-  readonly ask: AskForReview = async (request, onNews, signal) => {
-    const free = this.#parts.peers().filter((one) => !one.self && isFree(one) && hasAgent(one, request.agent));
+  /** Tries the available PCs in turn until one completes the review. */
+  readonly ask: RequestReview = async (request, onUpdate, signal) => {
+    const candidates = this.#deps
+      .peers()
+      .filter((peer) => !peer.self && isAvailable(peer) && hasAgent(peer, request.agent));
     let spentUsd: number | null = null;
-    for (const { advert } of free) {
-      let latest: ReviewNews = { progress: '', costUsd: null };
+    for (const { advert } of candidates) {
+      let latest: ReviewUpdate = { progress: '', costUsd: null };
       try {
-        for await (const news of this.#newsFrom(advert.peer, request)) {
+        for await (const update of this.#requestFrom(advert.peer, request)) {
           signal.throwIfAborted();
-          latest = { ...news, by: advert.peer, costUsd: sum(spentUsd, news.costUsd) };
-          if (news.end !== undefined) return latest;
-          onNews(latest);
+          latest = { ...update, by: advert.peer, costUsd: addNullable(spentUsd, update.costUsd) };
+          if (update.end !== undefined) return latest;
+          onUpdate(latest);
         }
       } catch {
-        // It is an older version, is busy, or has gone.
+        // The peer runs an older version, is busy or has disconnected. Try the next peer.
         signal.throwIfAborted();
       }
       spentUsd = latest.costUsd ?? spentUsd;
@@ -91,82 +93,82 @@ export class Reviews {
     return null;
   };
 
-  async *#newsFrom(peer: PeerId, request: ReviewRequest): AsyncGenerator<ReviewNews> {
-    const { network } = this.#parts;
-    const name = `${prefix}${randomUUID()}`;
-    await network.put(peer, name, only(toBytes(request)));
-    for await (const chunk of network.get(peer, name)) yield reviewNewsSchema.parse(fromBytes(chunk));
+  async *#requestFrom(peer: PeerId, request: ReviewRequest): AsyncGenerator<ReviewUpdate> {
+    const { network } = this.#deps;
+    const name = `${transferPrefix}${randomUUID()}`;
+    await network.put(peer, name, singleChunk(encodeCbor(request)));
+    for await (const chunk of network.get(peer, name)) yield reviewUpdateSchema.parse(decodeCbor(chunk));
   }
 
   async onPut(from: PeerId, name: string, chunks: Chunks): Promise<void> {
-    const parts: Uint8Array[] = [];
+    const received: Uint8Array[] = [];
     for await (const chunk of chunks) {
-      parts.push(chunk);
-      if (parts.reduce((sum, { length }) => sum + length, 0) > maxRequest) throw new Error('too large');
+      received.push(chunk);
+      if (received.reduce((total, { length }) => total + length, 0) > maxRequestBytes) throw new Error('too large');
     }
-    const request = reviewRequestSchema.parse(fromBytes(Buffer.concat(parts)));
+    const request = reviewRequestSchema.parse(decodeCbor(Buffer.concat(received)));
     if (
-      !this.#parts.peers().some((one) => one.self && isFree(one) && hasAgent(one, request.agent)) ||
-      this.#taken.size > 0
+      !this.#deps.peers().some((peer) => peer.self && isAvailable(peer) && hasAgent(peer, request.agent)) ||
+      this.#pendingRequests.size > 0
     )
       throw new Error('not free');
-    this.#taken.set(`${from} ${name}`, request);
-    // The other PC may be gone.
-    setTimeout(() => this.#taken.delete(`${from} ${name}`), fetchedMs).unref();
+    this.#pendingRequests.set(`${from} ${name}`, request);
+    // Expire the request in case the requester never fetches the answer.
+    setTimeout(() => this.#pendingRequests.delete(`${from} ${name}`), fetchTimeoutMs).unref();
   }
 
   async onGet(from: PeerId, name: string): Promise<Chunks | null> {
-    const request = this.#taken.get(`${from} ${name}`);
-    this.#taken.delete(`${from} ${name}`);
-    const task = request === undefined ? null : this.#parts.taskOf(request.task);
-    return request === undefined || task === null ? null : this.#answer(task, request, from);
+    const request = this.#pendingRequests.get(`${from} ${name}`);
+    this.#pendingRequests.delete(`${from} ${name}`);
+    const task = request === undefined ? null : this.#deps.taskOf(request.task);
+    return request === undefined || task === null ? null : this.#streamReview(task, request, from);
   }
 
-  async *#answer(task: Task, request: ReviewRequest, from: PeerId): AsyncGenerator<Uint8Array> {
-    const gone = new AbortController();
-    let latest: ReviewNews = { progress: '', costUsd: null };
-    let counted: Promise<unknown> = Promise.resolve();
-    const onNews = (news: ReviewNews): void => {
-      const usd = addUsd(news.costUsd ?? 0, -(latest.costUsd ?? 0));
-      // It fails only while this peer stops.
-      if (usd > 0) counted = this.#parts.spend(usd).catch(() => {});
-      latest = news;
+  async *#streamReview(task: Task, request: ReviewRequest, from: PeerId): AsyncGenerator<Uint8Array> {
+    const abortController = new AbortController();
+    let latest: ReviewUpdate = { progress: '', costUsd: null };
+    let spendRecorded: Promise<unknown> = Promise.resolve();
+    const onUpdate = (update: ReviewUpdate): void => {
+      const usd = addUsd(update.costUsd ?? 0, -(latest.costUsd ?? 0));
+      // Ignore errors: recording fails only while this peer shuts down.
+      if (usd > 0) spendRecorded = this.#deps.recordSpend(usd).catch(() => {});
+      latest = update;
     };
-    const leftTodayUsd = this.#parts.leftTodayUsd();
-    const review = this.#parts.give(
+    const leftTodayUsd = this.#deps.remainingTodayUsd();
+    const review = this.#deps.performReview(
       task,
       { ...request, ...(leftTodayUsd !== null && { leftTodayUsd }) },
       from,
-      onNews,
-      gone.signal,
+      onUpdate,
+      abortController.signal,
     );
     if (review === null) throw new Error('not free');
     try {
       for (;;) {
-        const end = await Promise.race([
+        const result = await Promise.race([
           review,
-          delay(this.#parts.newsEveryMs ?? usualNewsMs, null, { signal: gone.signal }),
+          delay(this.#deps.progressIntervalMs ?? defaultProgressIntervalMs, null, { signal: abortController.signal }),
         ]);
-        await counted;
-        yield toBytes(end ?? latest);
-        if (end !== null) return;
+        await spendRecorded;
+        yield encodeCbor(result ?? latest);
+        if (result !== null) return;
       }
     } finally {
-      gone.abort();
+      abortController.abort();
       await review.catch(() => {});
     }
   }
 }
 
-const isFree = ({ advert: { running, capacity, unavailable } }: PeerView): boolean =>
+const isAvailable = ({ advert: { running, capacity, unavailable } }: PeerView): boolean =>
   running < capacity && unavailable === null;
 
 const hasAgent = ({ advert: { executor, agents = [] } }: PeerView, agent: string): boolean =>
   executor === agent || agents.some(({ name, until }) => name === agent && until === null);
 
-const sum = (one: number | null, other: number | null): number | null =>
-  one === null || other === null ? (one ?? other) : one + other;
+const addNullable = (a: number | null, b: number | null): number | null =>
+  a === null || b === null ? (a ?? b) : a + b;
 
-async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }

@@ -1,23 +1,23 @@
-import type { AgentRunner, LogPiece, LogQuery, NoLog } from '../protocol/agent.ts';
+import type { AgentRunner, LogChunk, LogQuery, LogUnavailable } from '../protocol/agent.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
-import type { Copies } from './checkpoints/copies.ts';
+import type { CheckpointTransfers } from './checkpoints/copies.ts';
 import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { RejectedMessage } from './network-filter.ts';
 import type { Problem } from './problems.ts';
-import type { GiveReview } from './reviews.ts';
+import type { PerformReview } from './reviews.ts';
 
-/** The agents of a live peer. */
+/** The agent runner of a real peer, as opposed to a simulated peer. */
 export interface LiveAgents extends AgentRunner {
-  /** Reads a piece of the log of an attempt on this PC. */
-  readLog(query: LogQuery): Promise<LogPiece | NoLog>;
+  /** Reads a chunk of the log of an attempt that ran on this PC. */
+  readLog(query: LogQuery): Promise<LogChunk | LogUnavailable>;
   /** Reviews the work of another PC. */
-  readonly review?: GiveReview;
-  /** Stops every run. Resolves when nothing is left of them. */
+  readonly review?: PerformReview;
+  /** Stops all runs. Resolves once they are fully cleaned up. */
   close(): Promise<void>;
 }
 
-/** `attempt` is null for the latest one. */
+/** A null `attempt` selects the latest attempt. */
 export type LogRequest = Omit<LogQuery, 'attempt'> & { readonly attempt: number | null };
 
 /** A running peer as the control API uses it: commands in, views and events out. */
@@ -27,23 +27,31 @@ export interface PeerService {
   readonly mesh: string;
   readonly startedAt: Date;
   addresses(): readonly string[];
-  /** What this peer knows now. */
+  /** Returns a read-only view of the peer's current state. */
   view(): View;
-  /** Peers that were recently refused, and why, such as another protocol version. */
+  /** Returns the recently rejected peers with the reason, such as a different protocol version. */
   refused(): readonly RejectedMessage[];
-  /** What a person must fix before the PCs can work together. Empty if nothing is wrong. */
+  /** Returns the problems that the user must fix before the PCs can work together. */
   problems(): readonly Problem[];
-  /** @throws ControlError `stopping` if the peer stops before it replies. */
+  /**
+   * Sends a command to the core and returns its reply.
+   * @throws ControlError `stopping` if the peer stops before it replies.
+   */
   command(command: Command): Promise<Reply>;
-  /** Returns a function that unsubscribes. A listener that throws is logged, and gets the next event. */
+  /**
+   * Subscribes to peer events and returns an unsubscribe function. If a listener throws, the error is logged and the
+   * listener stays subscribed.
+   */
   subscribe(listener: (event: PeerEvent) => void): () => void;
-  /** A piece of an attempt's log, from this PC or from the worker's PC. */
-  log(query: LogRequest): Promise<LogPiece | NoLog>;
-  /** The files of saved work. */
-  readonly copies: Pick<Copies, 'fetch' | 'share'>;
-  /** Lets one PC that has this secret come to the door of this peer, and join. */
+  /** Reads a chunk of an attempt's log, locally or from the worker's PC. */
+  log(query: LogRequest): Promise<LogChunk | LogUnavailable>;
+  /** Access to checkpoint files. */
+  readonly copies: Pick<CheckpointTransfers, 'fetch' | 'share'>;
+  /** Opens an invitation for `forMs`: one PC that knows the secret can join through this peer's join handshake. */
   invite(secret: Uint8Array, forMs: number): void;
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };
-  /** Hands over its work, up to the time limit, then closes everything. Later calls return the same promise. */
+  /**
+   * Hands over the peer's work, within a time limit, and then closes everything. Later calls return the same promise.
+   */
   stop(): Promise<void>;
 }

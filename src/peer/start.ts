@@ -1,101 +1,128 @@
-import type { Fate } from '../protocol/agent.ts';
-import { openMember } from '../protocol/mesh/member.ts';
+import type { RetentionStatus } from '../protocol/agent.ts';
+import { verifyMember } from '../protocol/mesh/member.ts';
 import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
-import { leftUsd } from '../protocol/values/money.ts';
-import { Copies } from './checkpoints/copies.ts';
+import { remainingUsd } from '../protocol/values/money.ts';
+import { CheckpointTransfers } from './checkpoints/copies.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
 import { Core } from './core/core.ts';
 import type { CoreConfig, MeshState } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import { Driver, type Log, readClocks } from './driver.ts';
-import type { Files, Network } from './network/network.ts';
+import type { FileHandler, Network } from './network/network.ts';
 import type { Problem } from './problems.ts';
 import type { MemberLimit } from './rate-limiter.ts';
 import type { RestoredState } from './restore.ts';
-import { type AskForReview, Reviews } from './reviews.ts';
+import { type RequestReview, Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
-import { until } from './until.ts';
+import { waitUntil } from './until.ts';
 
-/** Facts about this peer that its core needs. */
-type Facts = 'role' | 'name' | 'specialties' | 'capacity' | 'version' | 'host' | 'executor';
+/** The settings that are passed through to the core unchanged. */
+type CoreConfigKeys = 'role' | 'name' | 'specialties' | 'capacity' | 'version' | 'host' | 'executor';
 
 export interface PeerOptions
-  extends Pick<CoreConfig, Facts>,
+  extends Pick<CoreConfig, CoreConfigKeys>,
     Partial<Pick<CoreConfig, 'budgets' | 'sandbox' | 'noGitHub' | 'voucher' | 'onlyAsked'>> {
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };
   readonly mesh: {
     readonly name: string;
     readonly firstKey?: Uint8Array;
-    /** What was kept last. */
+    /** The most recently saved mesh state. */
     readonly state?: MeshState;
   };
-  /** Called with the list of members and the key, whenever one of them has changed. */
-  readonly keepMesh?: (mesh: MeshState) => void;
+  /** Persists the member list and the mesh key. Called whenever either changes. */
+  readonly saveMesh?: (mesh: MeshState) => void;
   readonly network: Network;
   readonly store: Store;
-  /** From the same store, which this process has locked. */
+  /** The state loaded from `store`, which this process has locked. */
   readonly restored: RestoredState;
-  /** Called once the store is locked, because it ends processes that an earlier peer of this home left running. */
+  /**
+   * Creates the agent runner. Called only after the store is locked, because the runner kills processes left by an
+   * earlier peer with the same state folder.
+   */
   readonly agents: (
-    files: Pick<Copies, 'keep' | 'fetch'>,
-    fateOf: (task: TaskId) => Fate,
-    askForReview: AskForReview,
+    files: Pick<CheckpointTransfers, 'store' | 'fetch'>,
+    fateOf: (task: TaskId) => RetentionStatus,
+    requestReview: RequestReview,
   ) => LiveAgents;
   readonly checkpoints: CheckpointFolder;
-  /** Hands over other versions of this program. Absent if this peer takes none. */
-  readonly programs?: Files;
-  /** What each other member may use of this peer's time. Default: enough for any healthy one. */
-  readonly allowance?: MemberLimit;
-  /** Found before the start. They last as long as this peer. */
+  /** Transfers issue-mesh releases between peers. Absent if this peer does not accept them. */
+  readonly programs?: FileHandler;
+  /** Rate limit for each other member. The default is enough for any healthy member. */
+  readonly rateLimit?: MemberLimit;
+  /** Problems found before startup. They are reported for the lifetime of this peer. */
   readonly startProblems?: readonly Problem[];
   readonly log: Log;
   readonly timing?: Partial<Timing>;
-  /** A disk write failed or a bug was found. The process must end, because it cannot keep its promises. */
+  /**
+   * Called when a disk write fails or a bug is detected. The process must exit, because it can no longer honor its
+   * votes.
+   */
   readonly onFatal: (error: unknown) => void;
 }
 
 /**
  * Starts the network and the core.
- * @throws NetworkError; the network and the store are closed again.
+ * @throws NetworkError, after closing the network and the store.
  */
 export async function startPeer(options: PeerOptions): Promise<PeerService> {
-  const { identity, mesh, network, store, restored, agents: startAgents, checkpoints, programs, ...others } = options;
-  const { log, onFatal, keepMesh, startProblems = [], ...more } = others;
+  const {
+    identity,
+    mesh,
+    network,
+    store,
+    restored,
+    agents: startAgents,
+    checkpoints,
+    programs,
+    ...remainingOptions
+  } = options;
+  const { log, onFatal, saveMesh, startProblems = [], ...coreOptions } = remainingOptions;
   const { stored, tasks, incarnation } = restored;
   const { peer: self, sign, verify } = identity;
   try {
-    const fate = (id: TaskId): Fate => core.view(readClocks()).fate(id);
-    const isKept = (id: TaskId): boolean => core.view(readClocks()).keepsWork(id);
-    const note = (event: string, facts: Readonly<Record<string, unknown>>): void => log('debug', event, facts);
+    const fate = (id: TaskId): RetentionStatus => core.view(readClocks()).fate(id);
+    const shouldKeepCheckpoints = (id: TaskId): boolean => core.view(readClocks()).needsCheckpoints(id);
+    const logDebug = (event: string, fields: Readonly<Record<string, unknown>>): void => log('debug', event, fields);
     const timing = { ...defaultTiming, ...options.timing };
-    /** The news that a peer works on the task may come later than its first checkpoint. */
-    const takes = async (...copy: Parameters<View['takesCopy']>): Promise<boolean> =>
-      isKept(copy[0]) && until(driver, () => core.view(readClocks()).takesCopy(...copy), timing.replicateMs);
-    const copies = new Copies({ self, folder: checkpoints, network, isKept, takes, log: note });
+    /**
+     * Waits briefly before rejecting a checkpoint: it can arrive before this peer learns that the sender works on the
+     * task.
+     */
+    const shouldAcceptCopy = async (...args: Parameters<View['acceptsCheckpoint']>): Promise<boolean> =>
+      shouldKeepCheckpoints(args[0]) &&
+      waitUntil(driver, () => core.view(readClocks()).acceptsCheckpoint(...args), timing.replicateMs);
+    const copies = new CheckpointTransfers({
+      self,
+      folder: checkpoints,
+      network,
+      isNeeded: shouldKeepCheckpoints,
+      shouldAccept: shouldAcceptCopy,
+      log: logDebug,
+    });
     const reviews: Reviews = new Reviews({
       network,
       peers: () => core.view(readClocks()).peers(),
       taskOf: (id) => core.view(readClocks()).task(id)?.task ?? null,
-      leftTodayUsd: () => {
+      remainingTodayUsd: () => {
         const { here, budgets } = core.view(readClocks()).spend();
-        return budgets.dailyUsd === null ? null : leftUsd(budgets.dailyUsd, here.usd);
+        return budgets.dailyUsd === null ? null : remainingUsd(budgets.dailyUsd, here.usd);
       },
-      spend: (usd) => driver.command({ type: 'spend', usd }),
-      give: (...work) => agents.review?.(...work) ?? null,
+      recordSpend: (usd) => driver.command({ type: 'spend', usd }),
+      performReview: (...args) => agents.review?.(...args) ?? null,
     });
     const agents = startAgents(copies, fate, reviews.ask);
     const config: CoreConfig = {
       budgets: { dailyUsd: null, meshDailyUsd: null },
-      ...more,
+      ...coreOptions,
       self,
       sign,
       incarnation,
       mesh: mesh.state && {
         key: mesh.state.key,
-        members: mesh.state.members.flatMap((one) => openMember(one, verify, readClocks().wallMs) ?? []),
+        members: mesh.state.members.flatMap((member) => verifyMember(member, verify, readClocks().wallMs) ?? []),
       },
       timing,
       addresses: () => network.addresses(),
@@ -103,11 +130,11 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       aptitude: (repository) => agents.aptitude(repository),
     };
     const core = new Core(config, stored, tasks, readClocks());
-    await checkpoints.sweep((task) => isKept(task as TaskId));
+    await checkpoints.sweep((task) => shouldKeepCheckpoints(task as TaskId));
     for (const { peer, addresses } of stored.peers)
       if (core.standing(peer) === 'member') network.addPeer(peer, addresses);
-    const parts = { core, mesh, keepMesh, network, store, agents, verify, copies, reviews, programs, log, onFatal };
-    const driver: Driver = new Driver({ ...parts, startProblems, allowance: options.allowance });
+    const deps = { core, mesh, saveMesh, network, store, agents, verify, copies, reviews, programs, log, onFatal };
+    const driver: Driver = new Driver({ ...deps, startProblems, rateLimit: options.rateLimit });
     await driver.start();
     return Object.assign(driver, { copies });
   } catch (error) {

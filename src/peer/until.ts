@@ -1,18 +1,18 @@
 import type { PeerService } from './service.ts';
 
-/** Waits until an event of the peer makes the condition true, or for `limitMs`. Returns whether it is true. */
-export async function until(
+/** Waits until the condition holds or `timeoutMs` passes, checking after each peer event. Returns whether it holds. */
+export async function waitUntil(
   service: Pick<PeerService, 'subscribe'>,
-  isTrue: () => boolean,
-  limitMs: number,
+  condition: () => boolean,
+  timeoutMs: number,
 ): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const unsubscribe = service.subscribe(() => {
-    if (isTrue()) resolve();
+    if (condition()) resolve();
   });
-  const timer = setTimeout(resolve, limitMs);
-  if (!isTrue()) await promise;
+  const timer = setTimeout(resolve, timeoutMs);
+  if (!condition()) await promise;
   clearTimeout(timer);
   unsubscribe();
-  return isTrue();
+  return condition();
 }

@@ -1,43 +1,53 @@
 import { posix } from 'node:path';
-import type { Ecosystem, Install, Suite } from './ecosystems/ecosystem.ts';
+import type { Ecosystem, InstallCommand, TestSuite } from './ecosystems/ecosystem.ts';
 import { ecosystems, make } from './ecosystems/table.ts';
-import { folderOf, isBelow, type Tree } from './tree.ts';
+import { folderOf, isInFolder, type Tree } from './tree.ts';
 
 /** A folder of a repository that one ecosystem installs and tests. */
 export interface Project {
-  /** The same in every commit. */
+  /** Stable across commits. */
   readonly id: string;
   readonly ecosystem: Ecosystem;
   readonly tree: Tree;
-  readonly install: Install | null;
-  /** All of them. A change may touch fewer. */
-  readonly suites: readonly Suite[];
+  readonly install: InstallCommand | null;
+  /** All suites of the project. A change may affect only some of them. */
+  readonly suites: readonly TestSuite[];
 }
 
-/** Manifests in these folders are data or side projects. */
-const aside =
+/** Matches folders whose manifests are test data or side projects. */
+const ignoredFolderPattern =
   /(?:^|\/)(?:node_modules|vendor|third[_-]?party|(?:__)?fixtures?(?:__)?|testdata|examples?|samples?|templates?|docs?|website|bench(?:marks?)?|fuzz|\.[^/]+)\//;
 
-/** Limits the work for a repository that collects thousands of packages. */
-const mostFolders = 200;
+/** Bounds the work in a repository with thousands of packages. */
+const maxProjectFolders = 200;
 
-/** `within`: the task's folder, whose own projects always count. */
-export async function findProjects(top: Tree, within = ''): Promise<readonly Project[]> {
-  const paths = top.paths.filter((path) => !aside.test(path) || folderOf(path) === within);
-  const found = await Promise.all(ecosystems.map((ecosystem) => projectsOf(ecosystem, top, paths)));
-  return found.flat();
+/**
+ * Finds all projects in a repository. Projects directly in `taskFolder` count even if that folder is normally ignored.
+ */
+export async function findProjects(root: Tree, taskFolder = ''): Promise<readonly Project[]> {
+  const paths = root.paths.filter((path) => !ignoredFolderPattern.test(path) || folderOf(path) === taskFolder);
+  const projectsPerEcosystem = await Promise.all(
+    ecosystems.map((ecosystem) => findEcosystemProjects(ecosystem, root, paths)),
+  );
+  return projectsPerEcosystem.flat();
 }
 
-async function projectsOf(ecosystem: Ecosystem, top: Tree, paths: readonly string[]): Promise<readonly Project[]> {
-  const marked = paths.filter((path) => ecosystem.marker.test(path.slice(path.lastIndexOf('/') + 1))).map(folderOf);
+async function findEcosystemProjects(
+  ecosystem: Ecosystem,
+  root: Tree,
+  paths: readonly string[],
+): Promise<readonly Project[]> {
+  const markerFolders = paths
+    .filter((path) => ecosystem.marker.test(path.slice(path.lastIndexOf('/') + 1)))
+    .map(folderOf);
   const folders = new Set([
-    ...(ecosystem.isImplied?.(top) ? [''] : []),
-    ...marked.toSorted((a, b) => a.length - b.length),
+    ...(ecosystem.isImplied?.(root) ? [''] : []),
+    ...markerFolders.toSorted((a, b) => a.length - b.length),
   ]);
   const projects: Project[] = [];
-  for (const folder of [...folders].slice(0, mostFolders)) {
-    const tree = top.below(folder);
-    const outer = projects.findLast((one) => isBelow(folder, one.tree.folder));
+  for (const folder of [...folders].slice(0, maxProjectFolders)) {
+    const tree = root.subtree(folder);
+    const outer = projects.findLast((project) => isInFolder(folder, project.tree.folder));
     if (outer !== undefined && (await ecosystem.isSeparate?.(tree, outer.tree)) !== true) continue;
     const [install, suites] = await Promise.all([ecosystem.install(tree), ecosystem.suites(tree, null)]);
     projects.push({ id: `${ecosystem.name} ${folder}`, ecosystem, tree, install, suites });
@@ -45,47 +55,52 @@ async function projectsOf(ecosystem: Ecosystem, top: Tree, paths: readonly strin
   return projects;
 }
 
-/** The projects that an agent in this folder works in. At the top of a repository, those one level down count too. */
-export const projectsAround = (projects: readonly Project[], folder: string): readonly Project[] =>
+/** Returns the projects that contain `folder`, plus those that have tests and are direct subfolders of it. */
+export const findRelevantProjects = (projects: readonly Project[], folder: string): readonly Project[] =>
   projects.filter(
-    ({ tree, suites }) => isBelow(`${folder}/`, tree.folder) || (suites.length > 0 && folderOf(tree.folder) === folder),
+    ({ tree, suites }) =>
+      isInFolder(`${folder}/`, tree.folder) || (suites.length > 0 && folderOf(tree.folder) === folder),
   );
 
-export interface Touched {
+export interface AffectedProjects {
   readonly projects: readonly Project[];
-  /** Changed source files that none of these projects tests. */
+  /** Changed source files that no project tests. */
   readonly untested: readonly string[];
 }
 
-/** Which projects' tests can tell something about these changed files. */
-export function touchedBy(all: readonly Project[], changed: readonly string[]): Touched {
-  const tested = all.filter(({ suites }) => suites.length > 0);
-  const touched = new Set<Project>();
+/** Finds the projects whose tests cover the changed files. */
+export function findAffectedProjects(projects: readonly Project[], changedPaths: readonly string[]): AffectedProjects {
+  const projectsWithTests = projects.filter(({ suites }) => suites.length > 0);
+  const affected = new Set<Project>();
   const untested: string[] = [];
-  for (const path of changed) {
-    const around = tested.filter(({ tree }) => isBelow(path, tree.folder));
-    const owners = tested.filter((project) => owns(project, path, 'sources'));
-    const dependents = tested.filter((project) => owns(project, path, 'inputs'));
-    const [byMake, others] = splitMake(around.length > 0 ? around : tested);
+  for (const path of changedPaths) {
+    const enclosing = projectsWithTests.filter(({ tree }) => isInFolder(path, tree.folder));
+    const owners = projectsWithTests.filter((project) => matchesPath(project, path, 'sources'));
+    const dependents = projectsWithTests.filter((project) => matchesPath(project, path, 'inputs'));
+    const [makeProjects, nonMakeProjects] = partitionByMake(enclosing.length > 0 ? enclosing : projectsWithTests);
     const isSource = ecosystems.some(({ sources }) => sources.test(path));
-    const specific = [...owners, ...dependents];
-    const needsMake = owners.length === 0 && (isSource || others.length === 0);
-    for (const project of [...(specific.length > 0 ? specific : others), ...(needsMake ? byMake : [])])
-      touched.add(project);
-    // An install may compile it, as an extension.
-    const isCovered = owners.length > 0 || byMake.length > 0 || dependents.some(({ install }) => install !== null);
-    if (isSource && !isCovered && !aside.test(path)) untested.push(path);
+    const matchedProjects = [...owners, ...dependents];
+    const needsMake = owners.length === 0 && (isSource || nonMakeProjects.length === 0);
+    for (const project of [
+      ...(matchedProjects.length > 0 ? matchedProjects : nonMakeProjects),
+      ...(needsMake ? makeProjects : []),
+    ])
+      affected.add(project);
+    // A file that is an install input counts as covered: the install may compile it as a native extension.
+    const isCovered =
+      owners.length > 0 || makeProjects.length > 0 || dependents.some(({ install }) => install !== null);
+    if (isSource && !isCovered && !ignoredFolderPattern.test(path)) untested.push(path);
   }
-  return { projects: all.filter((project) => touched.has(project)), untested };
+  return { projects: projects.filter((project) => affected.has(project)), untested };
 }
 
-function owns({ ecosystem, tree }: Project, path: string, as: 'sources' | 'inputs'): boolean {
-  const isInside = isBelow(path, tree.folder);
-  const inner = isInside ? posix.relative(tree.folder, path) : path;
-  return (isInside || ecosystem.runsAll === true) && ecosystem[as].test(inner);
+function matchesPath({ ecosystem, tree }: Project, path: string, patternKind: 'sources' | 'inputs'): boolean {
+  const isInside = isInFolder(path, tree.folder);
+  const relativePath = isInside ? posix.relative(tree.folder, path) : path;
+  return (isInside || ecosystem.testsAllProjects === true) && ecosystem[patternKind].test(relativePath);
 }
 
-const splitMake = (projects: readonly Project[]) =>
+const partitionByMake = (projects: readonly Project[]) =>
   [
     projects.filter(({ ecosystem }) => ecosystem === make),
     projects.filter(({ ecosystem }) => ecosystem !== make),

@@ -1,12 +1,15 @@
-/** What a person has said about one repository. Null: nothing, so the table of ecosystems decides. False: run none. */
+/**
+ * The user's settings for one repository. For `setup` and `verify`, null auto-detects the command and false disables
+ * it.
+ */
 export interface ProjectSettings {
   readonly setup: string | false | null;
   readonly verify: string | false | null;
-  /** Files of this PC for the clone: path in the clone → path on this PC. */
+  /** Local files to copy into the clone: path in the clone → path on this PC. */
   readonly lend: Readonly<Record<string, string>>;
 }
 
-/** A person's settings for all tasks on this PC, by repository: `owner/name`, URL or path. */
+/** The user's setup settings on this PC, keyed by repository: `owner/name`, URL or path. */
 export interface SetupSettings {
   readonly commands: Readonly<Record<string, string | false>>;
   readonly lend: Readonly<Record<string, ProjectSettings['lend']>>;
@@ -14,7 +17,7 @@ export interface SetupSettings {
 
 export interface VerifySettings {
   readonly commands: Readonly<Record<string, string | false>>;
-  /** How many times the agent is told to fix its work. */
+  /** Maximum number of times that the agent is asked to fix its work. */
   readonly maxFixes: number;
 }
 

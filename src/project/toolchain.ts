@@ -5,25 +5,25 @@ import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { run } from '../base/run.ts';
 import type { Obstacle } from '../protocol/causes.ts';
-import { isProgram, programIn } from '../sandbox/processes/search-path.ts';
+import { findExecutable, isExecutable } from '../sandbox/processes/search-path.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import type { Tree } from './tree.ts';
 
-/** The versions of languages that a repository names, as far as this PC has them. */
+/** The locally installed language versions that a repository pins, for example in `.nvmrc`. */
 export interface Toolchain {
-  /** They come first on PATH. */
+  /** Folders to prepend to PATH. */
   readonly folders: readonly string[];
   readonly missing: Obstacle | null;
 }
 
 interface Language {
   readonly program: string;
-  /** Each contains only a version. */
+  /** Version files, each of which contains only a version. */
   readonly files: readonly string[];
-  /** Its names in `.tool-versions`. */
+  /** Regex alternatives for the language's name in `.tool-versions`. */
   readonly tools: string;
-  /** Folders in a home with one installation for each version. */
-  readonly installs: readonly string[];
+  /** Version manager folders, relative to the home folder, with one subfolder per version. */
+  readonly installRoots: readonly string[];
 }
 
 const languages: readonly Language[] = [
@@ -31,7 +31,7 @@ const languages: readonly Language[] = [
     program: 'node',
     files: ['.nvmrc', '.node-version'],
     tools: 'node|nodejs',
-    installs: [
+    installRoots: [
       '.nvm/versions/node',
       '.local/share/fnm/node-versions',
       '.local/share/mise/installs/node',
@@ -44,7 +44,7 @@ const languages: readonly Language[] = [
     program: 'python3',
     files: ['.python-version'],
     tools: 'python',
-    installs: [
+    installRoots: [
       '.pyenv/versions',
       '.local/share/mise/installs/python',
       '.asdf/installs/python',
@@ -55,61 +55,79 @@ const languages: readonly Language[] = [
     program: 'ruby',
     files: ['.ruby-version'],
     tools: 'ruby',
-    installs: ['.rbenv/versions', '.rubies', '.rvm/rubies', '.local/share/mise/installs/ruby', '.asdf/installs/ruby'],
+    installRoots: [
+      '.rbenv/versions',
+      '.rubies',
+      '.rvm/rubies',
+      '.local/share/mise/installs/ruby',
+      '.asdf/installs/ruby',
+    ],
   },
 ];
 
-/** `v24.1`, `ruby-3.3.0`, `cpython-3.12.4-linux`. An alias such as `lts/*` has none. */
-const versionIn = (text: string): string | undefined => /^(?:[a-z]+[- ])?v?(\d+(?:\.\d+){0,2})/i.exec(text.trim())?.[1];
+/**
+ * Extracts the version from text such as `v24.1`, `ruby-3.3.0` or `cpython-3.12.4-linux`. An alias like `lts/*` has
+ * none.
+ */
+const parseVersion = (text: string): string | undefined =>
+  /^(?:[a-z]+[- ])?v?(\d+(?:\.\d+){0,2})/i.exec(text.trim())?.[1];
 
-/** The task's folder decides before the top of the repository. */
-export async function toolchainFor(trees: readonly Tree[], home = homedir()): Promise<Toolchain> {
+/** Finds the pinned versions. Earlier trees win, so pass the task's folder before the repository root. */
+export async function findToolchain(trees: readonly Tree[], home = homedir()): Promise<Toolchain> {
   const folders: string[] = [];
   let missing: Obstacle | null = null;
   for (const language of languages) {
-    const wanted = await namedVersion(language, trees);
-    if (wanted === undefined) continue;
-    const folder = await installed(language, wanted, home);
+    const pinnedVersion = await readPinnedVersion(language, trees);
+    if (pinnedVersion === undefined) continue;
+    const folder = await findInstalledBinFolder(language, pinnedVersion, home);
     if (folder !== null) folders.push(folder);
-    else if (!(await isUsual(language, wanted)))
-      missing ??= { code: 'missing-version', subject: `${language.program} ${wanted}` };
+    else if (!(await isDefaultCompatible(language, pinnedVersion)))
+      missing ??= { code: 'missing-version', subject: `${language.program} ${pinnedVersion}` };
   }
   return { folders, missing };
 }
 
-async function namedVersion({ files, tools }: Language, trees: readonly Tree[]): Promise<string | undefined> {
+async function readPinnedVersion({ files, tools }: Language, trees: readonly Tree[]): Promise<string | undefined> {
   for (const tree of trees) {
-    const listed = new RegExp(`^(?:${tools})[ \\t]+(\\S+)`, 'm').exec(await tree.read('.tool-versions'))?.[1] ?? '';
-    const texts = [...(await Promise.all(files.map((name) => tree.read(name)))), listed];
-    const version = texts.map(versionIn).find((one) => one !== undefined);
+    const toolVersionsEntry =
+      new RegExp(`^(?:${tools})[ \\t]+(\\S+)`, 'm').exec(await tree.read('.tool-versions'))?.[1] ?? '';
+    const texts = [...(await Promise.all(files.map((name) => tree.read(name)))), toolVersionsEntry];
+    const version = texts.map(parseVersion).find((candidate) => candidate !== undefined);
     if (version !== undefined) return version;
   }
   return undefined;
 }
 
-const fits = (version: string | undefined, wanted: string): boolean => `${version}.`.startsWith(`${wanted}.`);
+const matchesVersion = (version: string | undefined, pinnedVersion: string): boolean =>
+  `${version}.`.startsWith(`${pinnedVersion}.`);
 
-/** The folder with the programs of the newest version that fits. */
-async function installed({ program, installs }: Language, wanted: string, home: string): Promise<string | null> {
-  for (const parent of installs.map((name) => join(home, name))) {
-    const names = (await readdir(parent).catch(() => [])).filter((name) => fits(versionIn(name), wanted));
+/** Returns the bin folder of the newest matching installed version, or null. */
+async function findInstalledBinFolder(
+  { program, installRoots }: Language,
+  pinnedVersion: string,
+  home: string,
+): Promise<string | null> {
+  for (const parent of installRoots.map((name) => join(home, name))) {
+    const names = (await readdir(parent).catch(() => [])).filter((name) =>
+      matchesVersion(parseVersion(name), pinnedVersion),
+    );
     const newestFirst = names.toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }));
     for (const folder of newestFirst.flatMap((name) => [
       join(parent, name, 'bin'),
       join(parent, name, 'installation', 'bin'),
     ]))
-      if (await isProgram(join(folder, program))) return folder;
+      if (await isExecutable(join(folder, program))) return folder;
   }
   return null;
 }
 
-/** Whether the program on PATH is near enough: only the last part of a full version may differ, for Node the last two. */
-async function isUsual({ program }: Language, wanted: string): Promise<boolean> {
+/** Whether the executable on PATH is close enough: same major version for Node, same major and minor otherwise. */
+async function isDefaultCompatible({ program }: Language, pinnedVersion: string): Promise<boolean> {
   const { stdout } = await run(program, ['--version'], { cwd: '/' });
-  return fits(versionIn(stdout), wanted.split('.', program === 'node' ? 1 : 2).join('.'));
+  return matchesVersion(parseVersion(stdout), pinnedVersion.split('.', program === 'node' ? 1 : 2).join('.'));
 }
 
-/** Puts the toolchain first on the PATH of every command. */
+/** Wraps a sandbox so that the toolchain comes first on the PATH of every command. */
 export function withToolchain(sandbox: Sandbox, { folders }: Toolchain): Sandbox {
   if (folders.length === 0) return sandbox;
   return {
@@ -117,19 +135,19 @@ export function withToolchain(sandbox: Sandbox, { folders }: Toolchain): Sandbox
     isInPlace: sandbox.isInPlace === true,
     confine: async (command, needs, places) => {
       const { PATH = '' } = command.env;
-      // An agent's own program may be a script that cannot run on an old Node of the repository.
-      const isScript = (await readStart(command.file, 32)).startsWith('#!/usr/bin/env node');
-      const node = isScript ? await programIn(PATH.split(delimiter), 'node') : null;
-      const line = node === null ? {} : { file: node, args: [command.file, ...command.args] };
+      // Run Node scripts with the default Node: the agent's CLI may not work on the repository's older version.
+      const isScript = (await readFileHead(command.file, 32)).startsWith('#!/usr/bin/env node');
+      const node = isScript ? await findExecutable(PATH.split(delimiter), 'node') : null;
+      const launchOverride = node === null ? {} : { file: node, args: [command.file, ...command.args] };
       const env = { ...command.env, PATH: [...folders, PATH].join(delimiter) };
-      return sandbox.confine({ ...command, ...line, env }, needs, places);
+      return sandbox.confine({ ...command, ...launchOverride, env }, needs, places);
     },
-    pathOf: (path, places) => sandbox.pathOf(path, places),
+    toSandboxPath: (path, places) => sandbox.toSandboxPath(path, places),
     blockedHosts: () => sandbox.blockedHosts(),
     close: () => sandbox.close(),
   };
 }
 
-async function readStart(path: string, bytes: number): Promise<string> {
+async function readFileHead(path: string, bytes: number): Promise<string> {
   return text(createReadStream(path, { end: bytes - 1 })).catch(() => '');
 }

@@ -1,47 +1,47 @@
 import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
-import { readPlainFile } from '../base/files/plain-file.ts';
+import { readRegularFile } from '../base/files/plain-file.ts';
 import type { IndexFile } from '../git/commit/staging/index-files.ts';
 import { isInside } from '../git/folders.ts';
 
-/** Larger than any manifest. */
-const maxBytes = 1024 * 1024;
+/** Size limit for reading a file. Ample for any manifest. */
+const maxFileBytes = 1024 * 1024;
 
 /** The tracked files of a clone, or of one of its folders. Paths are relative to that folder. */
 export class Tree {
   readonly clone: string;
-  /** Relative to the clone; empty for its top. */
+  /** Relative to the clone. Empty for the root. */
   readonly folder: string;
   /** Path → mode and object id. */
   readonly #files: ReadonlyMap<string, string>;
-  readonly #top: Tree;
+  readonly #root: Tree;
 
-  private constructor(clone: string, folder: string, files: ReadonlyMap<string, string>, top: Tree | null) {
+  private constructor(clone: string, folder: string, files: ReadonlyMap<string, string>, root: Tree | null) {
     this.clone = clone;
     this.folder = folder;
     this.#files = files;
-    this.#top = top ?? this;
+    this.#root = root ?? this;
   }
 
   static of(clone: string, files: readonly IndexFile[]): Tree {
     return new Tree(clone, '', new Map(files.map(({ path, content }) => [path, content])), null);
   }
 
-  get top(): Tree {
-    return this.#top;
+  get root(): Tree {
+    return this.#root;
   }
 
   get paths(): readonly string[] {
     return [...this.#files.keys()];
   }
 
-  below(folder: string): Tree {
+  subtree(folder: string): Tree {
     if (folder === '') return this;
     const files = new Map<string, string>();
     for (const [path, content] of this.#files)
-      if (isBelow(path, folder)) files.set(path.slice(folder.length + 1), content);
-    return new Tree(this.clone, posix.join(this.folder, folder), files, this.#top);
+      if (isInFolder(path, folder)) files.set(path.slice(folder.length + 1), content);
+    return new Tree(this.clone, posix.join(this.folder, folder), files, this.#root);
   }
 
   has(...paths: readonly string[]): boolean {
@@ -52,27 +52,27 @@ export class Tree {
     return this.paths.filter((path) => pattern.test(path));
   }
 
-  /** A stranger or an agent may have written the file. Empty if it is missing, too large or not a plain file. */
+  /** Reads an untrusted file safely. Returns an empty string if it is missing, too large or not a regular file. */
   async read(path: string): Promise<string> {
     const file = join(this.clone, this.folder, path);
     if (!this.has(path) || !(await isInside(this.clone, file))) return '';
-    return ((await readPlainFile(file, maxBytes)) ?? '').replace(/^\uFEFF/, '');
+    return ((await readRegularFile(file, maxFileBytes)) ?? '').replace(/^\uFEFF/, '');
   }
 
-  /** Empty for a malformed file. The tool that owns it reports what is wrong. */
+  /** Returns an empty object for a malformed file. The tool that owns the file reports the error. */
   async readToml(path: string): Promise<unknown> {
     return this.read(path)
       .then(parseToml)
       .catch(() => ({}));
   }
 
-  /** Whether one of the first 30 of these files contains the pattern. */
+  /** Whether any of the files matches the pattern. Only the first 30 files are read. */
   async contains(paths: readonly string[], pattern: RegExp): Promise<boolean> {
     const texts = await Promise.all(paths.slice(0, 30).map((path) => this.read(path)));
     return texts.some((text) => pattern.test(text));
   }
 
-  /** Changes whenever a matching file does. */
+  /** Returns a hash of the paths and contents of the files that match the pattern. */
   hash(pattern = /^/): string {
     const hash = createHash('sha256');
     for (const [path, content] of this.#files) if (pattern.test(path)) hash.update(`${content} ${path}\0`);
@@ -80,12 +80,12 @@ export class Tree {
   }
 
   changedSince(before: Tree): readonly string[] {
-    const all = new Set([...this.#files.keys(), ...before.#files.keys()]);
-    return [...all].filter((path) => this.#files.get(path) !== before.#files.get(path));
+    const allPaths = new Set([...this.#files.keys(), ...before.#files.keys()]);
+    return [...allPaths].filter((path) => this.#files.get(path) !== before.#files.get(path));
   }
 }
 
-export const isBelow = (path: string, folder: string): boolean => folder === '' || path.startsWith(`${folder}/`);
+export const isInFolder = (path: string, folder: string): boolean => folder === '' || path.startsWith(`${folder}/`);
 
-/** Empty for a file at the top. */
+/** Returns the parent folder, or an empty string for a file in the root. */
 export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));

@@ -19,36 +19,41 @@ export interface Job {
   readonly run: RunId;
   readonly task: Task;
   readonly attempt: number;
-  /** The name of the agent that works on it. Default: the first of this PC. */
+  /** Name of the agent to run. Default: this PC's first agent. */
   readonly agent?: string | undefined;
-  /** Set if an earlier attempt got a grant to push: ask the forge about it before the agent runs again. */
+  /** Set if an earlier attempt got a grant to push. Check the forge for that push before running the agent again. */
   readonly publication: Publication | null;
-  /** Set if an earlier attempt saved its progress, from which this one continues. */
+  /** The saved progress of an earlier attempt, from which this attempt continues. */
   readonly saved: SavedWork | null;
   /**
-   * The most that this attempt may cost: what is left of the task's budget or of this peer's budget for today,
-   * whichever is less. Null: no limit.
+   * Cost limit of this attempt: the lower of the task's remaining budget and this peer's remaining daily budget. Null:
+   * no limit.
    */
   readonly spendableUsd: number | null;
   /** The known cost of all earlier attempts. */
   readonly earlierCostUsd: number;
-  /** What is left of this peer's budget for today, also if the agent is not billed: its reviewer may be. Absent: no limit. */
+  /**
+   * This peer's remaining daily budget. Set even if the agent is not billed, because its reviewer may be. Absent: no
+   * limit.
+   */
   readonly leftTodayUsd?: number;
-  /** How many earlier attempts have failed. Absent = none. */
+  /** Number of earlier attempts that failed. Absent means 0. */
   readonly failures?: number;
-  /** The models of the earlier attempts. Absent = none is known. */
+  /** The models that earlier attempts used, if known. */
   readonly earlierModels?: readonly string[];
-  /** Another PC may be able to run the repository's tests. If this one cannot, it refuses before its agent starts. */
+  /**
+   * If true, this PC must refuse the job when it cannot run the repository's tests, because another PC may be able to.
+   */
   readonly mustTest: boolean;
-  /** What people have said since the task began. Earlier agents may have heard it too. Absent = nothing. */
+  /** All notes that users sent since the task began, including those that earlier agents acknowledged. */
   readonly notes?: readonly Note[];
 }
 
-/** Whether people have said something that the agent of the saved work has not heard. */
-export const hasUnheard = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
+/** Whether the job has a note that the agent of the saved work did not acknowledge. */
+export const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
   notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
 
-/** Whether the attempt starts from a person's own work, on which no agent of the mesh has saved anything yet. */
+/** Whether the attempt starts from work that a user handed over, with no agent checkpoint on top of it yet. */
 export const isHandover = ({ task, saved }: Pick<Job, 'task' | 'saved'>): boolean =>
   saved !== null && saved.checkpoint.blob === handoverOf(task.body)?.blob;
 
@@ -56,16 +61,19 @@ export const PublishSteps = ['push', 'open'] as const;
 /** What a publish grant allows: pushing the branch, or opening the pull request. */
 export type PublishStep = (typeof PublishSteps)[number];
 
-/** Costs are totals of the run so far, in USD. Null if the agent does not report them. */
+/** An event from a running attempt. Costs are running totals in USD, or null if the agent does not report them. */
 export type AgentReport =
   | { readonly type: 'progress'; readonly text: string; readonly costUsd: number | null }
-  /** Replaces the earlier details. The cost of a review comes here before it is part of any total. */
+  /** Replaces the earlier details. A review's cost appears here before it is included in any total. */
   | { readonly type: 'details'; readonly details: AttemptDetails }
-  /** The rest of the agent's plan is kept for its owner. The agent takes no new work until then, but goes on with this. */
+  /**
+   * The remaining quota of the agent's subscription is reserved for its owner. The agent finishes this job but takes no
+   * new work before `until`.
+   */
   | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
   /**
-   * The keys of all notes that the agent has, or will get before it ends. A note that comes when the work is finished is
-   * not among them.
+   * Acknowledges notes: the keys of all notes that the agent has received or will receive before it exits. Notes that
+   * arrive after the work is finished are not included.
    */
   | { readonly type: 'heard'; readonly keys: readonly string[] }
   /** Progress was saved on this PC and can be copied to the electors. */
@@ -84,7 +92,7 @@ export type AgentReport =
       readonly type: 'done';
       readonly result: TaskResult;
       readonly costUsd: number | null;
-      /** Set if this PC turned out to lack a program that the repository's tests need. */
+      /** Set if this PC turned out to lack an executable that the repository's tests need. */
       readonly cannotTest?: Cause;
     }
   | {
@@ -92,72 +100,75 @@ export type AgentReport =
       readonly reason: string;
       readonly final: boolean;
       readonly costUsd: number | null;
-      /** The agent ended within seconds, so it may not work on this PC at all. */
+      /** The agent exited within seconds, so it may be broken on this PC. */
       readonly diedAtOnce?: boolean;
       /** A folder on this PC with work that could not be saved as a checkpoint. */
       readonly keptIn?: string;
-      /** What the agent must know to go on. Then `final` is set. */
+      /** A question that the user must answer before the agent can continue. Implies `final`. */
       readonly question?: string;
     }
-  /** The task is not at fault: this PC cannot do it, or not now. Finished work is saved. */
+  /** This PC cannot do the task, at least for now. The task is not at fault, and finished work is saved. */
   | { readonly type: 'refused'; readonly why: Cause }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly costUsd: number | null }
   | { readonly type: 'stopped'; readonly costUsd?: number };
 
 /**
- * `draining` and `quota` save the progress so that another peer can continue. `quota`: this peer may not spend more for
- * now.
+ * Why a run is stopped. `draining` and `quota` save the progress so that another peer can continue. `quota` means that
+ * this peer has reached a spending limit.
  */
 export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota'] as const;
 export type StopReason = (typeof StopReasons)[number];
 
 /**
- * How far a task is, for code that keeps data about it. `settled`: done or cancelled, so the data of its attempts is no
- * longer needed.
+ * A task's status, for deciding how long to retain its data. `settled` means done or cancelled, so the data of its
+ * attempts can be deleted.
  */
-export type Fate = 'open' | 'failed' | 'settled' | 'unknown';
+export type RetentionStatus = 'open' | 'failed' | 'settled' | 'unknown';
 
 export interface AgentRunner {
-  /** Never throws. All results arrive through `report`, in a later turn of the event loop. */
+  /** Starts a job. Never throws: all results arrive asynchronously through `report`. */
   start(job: Job, report: (report: AgentReport) => void): void;
-  /** The grant that `ready` asked for. The step must start within `validMs` or not at all. */
+  /** Delivers the grant that a `ready` report requested. The step must start within `validMs` or not at all. */
   publish(run: RunId, step: PublishStep, validMs: number): void;
-  /** A person has said something about the task. `heard` reports whether it reaches the agent. */
-  tell(run: RunId, note: Note): void;
-  /** Kills everything the run has started. Its last report is `stopped`, unless it had already ended. */
+  /** Delivers a user's note to the run. A `heard` report acknowledges the note if it reaches the agent. */
+  deliverNote(run: RunId, note: Note): void;
+  /** Kills all processes of the run. The last report is `stopped`, unless the run had already ended. */
   stop(run: RunId, reason: StopReason): void;
-  /** The task has ended, on this peer or another. */
-  ended(task: TaskId): void;
-  /** What this PC can do for a task. Answers at once, because it is called for every bid. */
-  aptitude(repository: Repository): Aptitude;
+  /** Called when the task ends, on this peer or another. */
+  onTaskEnded(task: TaskId): void;
+  /** Returns how well suited this PC is for a repository. Must be fast, because it is called for every bid. */
+  aptitude(repository: Repository): RepositoryFitness;
 }
 
-export interface Aptitude {
+export interface RepositoryFitness {
   /** Why this PC cannot work on the repository, or null if it can. */
   readonly noAccess: Cause | null;
-  /** Whether a clone already exists. */
+  /** Whether this PC already has a clone of the repository. */
   readonly warm: boolean;
 }
 
 export interface LogQuery {
   readonly task: TaskId;
   readonly attempt: number;
-  /** In bytes, like `nextOffset`. */
+  /** Byte offset, like `nextOffset`. */
   readonly offset: number;
   readonly limitBytes: number;
 }
 
 /** Why a log cannot be read. */
-export interface NoLog {
+export interface LogUnavailable {
   readonly unavailable: string;
 }
 
-export interface LogPiece {
+export interface LogChunk {
   readonly attempt: number;
   readonly text: string;
   readonly nextOffset: number;
-  /** When lines of `text` were written, counted from 0. Each time holds until the next. Absent: an older PC wrote it. */
+  /**
+   * Timestamps for the lines of `text`, by zero-based line number. Each applies until the next entry. Absent if an
+   * older version wrote the log.
+   */
   readonly times?: readonly { readonly line: number; readonly at: WallMs }[] | undefined;
-  /** Whether the log is complete: the attempt has ended and this is the last piece. */
+  /** Whether the log is complete: the attempt has ended and this is the last chunk. */
   readonly end: boolean;
 }

@@ -1,8 +1,9 @@
 import { z } from 'zod';
-import { byText, type PeerId, peerIdSchema } from './values/ids.ts';
+import { compareStrings, type PeerId, peerIdSchema } from './values/ids.ts';
 
 /**
- * One run of one peer. `incarnation` is stored and grows with every start, so a restarted peer is a different owner.
+ * Identifies one run of a peer. `incarnation` is persisted and increases with every start, so a restarted peer is a
+ * different owner.
  */
 export interface Owner {
   readonly peer: PeerId;
@@ -25,19 +26,19 @@ export const ballotSchema = ownerSchema.extend({ number: z.int().nonnegative() }
 export const versionSchema = z.object({ ballot: ballotSchema, seq: z.int().nonnegative() });
 
 export const compareBallots = (a: Ballot, b: Ballot): number =>
-  a.number - b.number || byText(a.peer, b.peer) || a.incarnation - b.incarnation;
+  a.number - b.number || compareStrings(a.peer, b.peer) || a.incarnation - b.incarnation;
 
 export const compareVersions = (a: Version, b: Version): number => compareBallots(a.ballot, b.ballot) || a.seq - b.seq;
 
-/** Null means "none so far" and sorts below every version. */
+/** Compares nullable versions. Null means "no version yet" and sorts first. */
 export const compareMaybeVersions = (a: Version | null, b: Version | null): number =>
   a === null ? (b === null ? 0 : -1) : b === null ? 1 : compareVersions(a, b);
 
-export const sameBallot = (a: Ballot, b: Ballot): boolean => compareBallots(a, b) === 0;
-export const sameVersion = (a: Version, b: Version): boolean => compareVersions(a, b) === 0;
-export const sameOwner = (a: Owner, b: Owner): boolean => a.peer === b.peer && a.incarnation === b.incarnation;
+export const isSameBallot = (a: Ballot, b: Ballot): boolean => compareBallots(a, b) === 0;
+export const isSameVersion = (a: Version, b: Version): boolean => compareVersions(a, b) === 0;
+export const isSameOwner = (a: Owner, b: Owner): boolean => a.peer === b.peer && a.incarnation === b.incarnation;
 export const ownerOf = (ballot: Ballot): Owner => ({ peer: ballot.peer, incarnation: ballot.incarnation });
 
-/** For logs, such as `3.aXbY.2#4`: number, end of the peer id, incarnation, seq. */
+/** Formats a version for logs, such as `3.aXbY.2#4`: ballot number, peer id suffix, incarnation and seq. */
 export const describeVersion = ({ ballot, seq }: Version): string =>
   `${ballot.number}.${ballot.peer.slice(-4)}.${ballot.incarnation}#${seq}`;

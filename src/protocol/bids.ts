@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { causeSchema } from './causes.ts';
 import { extensible } from './values/bounds.ts';
 import { wallMsSchema } from './values/ids.ts';
-import { orNewer } from './values/newer.ts';
+import { openUnion } from './values/newer.ts';
 
-/** Why a peer does not bid. `until` is when the cause ends by itself, if that is known. */
+/** A refusal to bid. `until` is when the cause expires, if known. */
 export const declineSchema = extensible({
   type: z.literal('decline'),
   why: causeSchema,
@@ -12,15 +12,24 @@ export const declineSchema = extensible({
 });
 export type Decline = z.infer<typeof declineSchema>;
 
-const share = z.number().min(0).max(1);
-/** The parts of a score, each from 0 to 1 before its weight. */
-export const scorePartsSchema = z.object({ specialty: share, freeSlots: share, warm: share, success: share });
+const fractionSchema = z.number().min(0).max(1);
+/** The components of a bid's score, each from 0 to 1 before weighting. */
+export const scorePartsSchema = z.object({
+  specialty: fractionSchema,
+  freeSlots: fractionSchema,
+  warm: fractionSchema,
+  success: fractionSchema,
+});
 export type ScoreParts = z.infer<typeof scorePartsSchema>;
 
-export const bidSchema = extensible({ type: z.literal('bid'), score: share, parts: scorePartsSchema });
+export const bidSchema = extensible({ type: z.literal('bid'), score: fractionSchema, parts: scorePartsSchema });
 export type Bid = z.infer<typeof bidSchema>;
 
-const answers = z.discriminatedUnion('type', [bidSchema, declineSchema]);
-/** A peer's answer to a call for bids: a bid with its score, or why it declines. */
-export type Answer = z.infer<typeof answers>;
-export const answerSchema = orNewer<Answer>(answers, 'type', { type: 'decline', why: { code: 'newer' }, until: null });
+const knownAnswerSchema = z.discriminatedUnion('type', [bidSchema, declineSchema]);
+/** A peer's response to a call for bids: a bid or a decline. */
+export type BidAnswer = z.infer<typeof knownAnswerSchema>;
+export const bidAnswerSchema = openUnion<BidAnswer>(knownAnswerSchema, 'type', {
+  type: 'decline',
+  why: { code: 'newer' },
+  until: null,
+});

@@ -4,32 +4,37 @@ import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema, wallMsSchema 
 import { Limits } from './values/limits.ts';
 import { noteKeysSchema } from './values/notes.ts';
 
-/** A worker's saved progress: the hash of its data, and what it contains. */
+/** Describes a worker's saved progress. `blob` is the hash of the checkpoint data. */
 export const checkpointSchema = extensible({
   blob: blobIdSchema,
   bytes: z.int().positive().max(Limits.finishedWork),
-  /** The commit that the work started from, and the latest one. Equal if no file has changed yet. */
+  /** The commit that the work started from. Equals `commit`, the latest commit, if no file has changed yet. */
   base: commitIdSchema,
   commit: commitIdSchema,
   attempt: z.int().positive(),
-  /** Numbers the checkpoints of the attempt. */
+  /** Sequence number of the checkpoint within its attempt. */
   number: z.int().positive(),
-  /** Whether the agent had finished, so that only publishing is left. */
+  /** Whether the agent had finished, so that only publishing remains. */
   finished: z.boolean(),
-  /** The executor whose session it contains. Any other executor continues from the commit alone. Null = no session. */
+  /**
+   * The executor whose session is included, or null if there is no session. Other executors continue from the commit
+   * alone.
+   */
   session: z.string().min(1).max(50).nullable(),
-  /** The keys of the notes that the agent has heard. Absent = none. */
+  /** The keys of the notes that the agent has acknowledged. */
   heard: noteKeysSchema.readonly().optional(),
   at: wallMsSchema,
 });
 export type Checkpoint = z.infer<typeof checkpointSchema>;
 
-export const isNewer = (one: Checkpoint, other: Checkpoint | null): boolean =>
-  other === null || one.attempt > other.attempt || (one.attempt === other.attempt && one.number > other.number);
+export const isNewerCheckpoint = (checkpoint: Checkpoint, other: Checkpoint | null): boolean =>
+  other === null ||
+  checkpoint.attempt > other.attempt ||
+  (checkpoint.attempt === other.attempt && checkpoint.number > other.number);
 
 /** An attempt's saved work, and the peers that have a copy. The next attempt continues from it. */
 export const savedWorkSchema = z.object({
-  /** The task of that attempt: this one, or an earlier round of its key. */
+  /** The task that the attempt belongs to: the current task, or an earlier round with the same key. */
   task: taskIdSchema,
   checkpoint: checkpointSchema,
   /** The electors of that task, and the worker. */
@@ -37,6 +42,6 @@ export const savedWorkSchema = z.object({
 });
 export type SavedWork = z.infer<typeof savedWorkSchema>;
 
-/** Work that could not be saved. It is in a folder of the peer that did it, where a retry continues. */
+/** Work that could not be saved as a checkpoint. It remains in a folder on `peer`, where a retry can continue it. */
 export const unsavedWorkSchema = z.object({ task: taskIdSchema, peer: peerIdSchema });
 export type UnsavedWork = z.infer<typeof unsavedWorkSchema>;

@@ -1,109 +1,116 @@
 import { z } from 'zod';
 import {
-  commonProtocol,
   type Hello,
   helloSchema,
   type IncompatiblePeer,
   introductionSchema,
-  type Protocols,
-  protocols,
+  negotiateProtocol,
+  type ProtocolRange,
+  supportedProtocols,
 } from './mesh/hello.ts';
 import { type Gossip, gossipSchema, type Message, messageSchema } from './messages.ts';
 import { isBounded } from './values/bounds.ts';
-import { fromBytes, toBytes } from './values/cbor.ts';
+import { decodeCbor, encodeCbor } from './values/cbor.ts';
 import type { WallMs } from './values/ids.ts';
-import { greatestNumber, Limits } from './values/limits.ts';
+import { Limits, maxAcceptedNumber } from './values/limits.ts';
 
-export type Decoded<T> = { readonly ok: true; readonly value: T } | Failure;
-interface Failure {
+export type Decoded<T> = { readonly ok: true; readonly value: T } | DecodeFailure;
+interface DecodeFailure {
   readonly ok: false;
   readonly reason: string;
 }
 
 const frameSchema = z.array(z.unknown()).max(Limits.messagesPerFrame);
 
-export const encodeMessage = (message: Message): Uint8Array => toBytes(message);
+export const encodeMessage = (message: Message): Uint8Array => encodeCbor(message);
 
-/** A frame holds everything that one step sends to one peer: a CBOR array of messages, each encoded only once. */
-export function frameOf(messages: readonly Uint8Array[]): Uint8Array {
-  const head = toBytes(messages.length);
-  // An array starts like the number of its items (RFC 8949, 3.1), but with major type 4 instead of 0.
-  head[0] = (head[0] ?? 0) | 0x80;
-  const frame = new Uint8Array(messages.reduce((sum, { length }) => sum + length, head.length));
-  frame.set(head);
-  let at = head.length;
+/**
+ * Joins already encoded messages into a frame. A frame is a CBOR array of everything that one step sends to one peer.
+ */
+export function joinIntoFrame(messages: readonly Uint8Array[]): Uint8Array {
+  const header = encodeCbor(messages.length);
+  // An array header is encoded like its length as an integer, but with major type 4 instead of 0 (RFC 8949, 3.1).
+  header[0] = (header[0] ?? 0) | 0x80;
+  const frame = new Uint8Array(messages.reduce((sum, { length }) => sum + length, header.length));
+  frame.set(header);
+  let offset = header.length;
   for (const message of messages) {
-    frame.set(message, at);
-    at += message.length;
+    frame.set(message, offset);
+    offset += message.length;
   }
   return frame;
 }
 
-export const encodeFrame = (messages: readonly Message[]): Uint8Array => frameOf(messages.map(encodeMessage));
-export const encodeGossip = (gossip: Gossip): Uint8Array => toBytes(gossip);
-export const encodeHello = (hello: Hello): Uint8Array => toBytes(hello);
+export const encodeFrame = (messages: readonly Message[]): Uint8Array => joinIntoFrame(messages.map(encodeMessage));
+export const encodeGossip = (gossip: Gossip): Uint8Array => encodeCbor(gossip);
+export const encodeHello = (hello: Hello): Uint8Array => encodeCbor(hello);
 
 export interface DecodedFrame {
   readonly messages: readonly Message[];
-  /** Why single messages were skipped. A newer version may send messages that this one does not know. */
+  /** The reason for each skipped message. A newer version may send message types that this version does not know. */
   readonly rejected: readonly string[];
 }
 
-/** Accepts each well-formed message separately. Only an invalid frame is an error. */
+/** Decodes a frame and skips malformed messages. Fails only if the frame itself is invalid. */
 export function decodeFrame(bytes: Uint8Array, now: WallMs): Decoded<DecodedFrame> {
-  const frame = openFrame(bytes);
+  const frame = splitFrame(bytes);
   if (!frame.ok) return frame;
-  const decoded = frame.value.map((one) => decodeMessage(one, now));
-  const messages = decoded.flatMap((one) => (one.ok ? [one.value] : []));
-  return { ok: true, value: { messages, rejected: decoded.flatMap((one) => (one.ok ? [] : [one.reason])) } };
+  const decoded = frame.value.map((item) => decodeMessage(item, now));
+  const messages = decoded.flatMap((item) => (item.ok ? [item.value] : []));
+  return { ok: true, value: { messages, rejected: decoded.flatMap((item) => (item.ok ? [] : [item.reason])) } };
 }
 
-/** The parts of a frame. Checking one takes much longer than this, and is left to `decodeMessage`. */
-export function openFrame(bytes: Uint8Array): Decoded<readonly unknown[]> {
+/** Splits a frame into raw messages. Validation is much slower and is left to `decodeMessage`. */
+export function splitFrame(bytes: Uint8Array): Decoded<readonly unknown[]> {
   if (bytes.length > Limits.frame) return failure('the frame is too large');
-  const frame = frameSchema.safeParse(fromBytes(bytes));
+  const frame = frameSchema.safeParse(decodeCbor(bytes));
   return frame.success ? { ok: true, value: frame.data } : failure('not a frame');
 }
 
-export const decodeMessage = (part: unknown, now: WallMs): Decoded<Message> => parse(messageSchema, part, now);
+export const decodeMessage = (rawMessage: unknown, now: WallMs): Decoded<Message> =>
+  parse(messageSchema, rawMessage, now);
 
 export function decodeGossip(bytes: Uint8Array, now: WallMs): Decoded<Gossip> {
   if (bytes.length > Limits.gossip) return failure('the message is too large');
-  return parse(gossipSchema, fromBytes(bytes), now);
+  return parse(gossipSchema, decodeCbor(bytes), now);
 }
 
-/** Without a common protocol, only the introduction is read. */
+/** Decodes a hello. If the two peers share no protocol version, returns only the sender's introduction. */
 export function decodeHello(
   bytes: Uint8Array,
   now: WallMs,
-  ours = protocols,
+  localProtocols = supportedProtocols,
 ): Decoded<Hello> | { readonly ok: false; readonly reason: string; readonly other: IncompatiblePeer } {
   if (bytes.length > Limits.frame) return failure('the hello is too large');
-  const raw = fromBytes(bytes);
+  const raw = decodeCbor(bytes);
   const introduction = introductionSchema.safeParse(raw);
   if (!introduction.success) return failure('not a hello');
   const { protocol: lowest, highestProtocol, role, advert } = introduction.data;
   const givesWay = highestProtocol !== undefined;
   const other = { lowest, highest: highestProtocol ?? lowest, givesWay, role, ...advert };
-  if (commonProtocol(ours, other) === null) return { ...failure(refusalText(other, ours)), other };
+  if (negotiateProtocol(localProtocols, other) === null)
+    return { ...failure(formatProtocolMismatch(other, localProtocols)), other };
   return parse(helloSchema, raw, now);
 }
 
-/** Names the PC to update. */
-function refusalText({ name, version, lowest, highest }: IncompatiblePeer, ours: Protocols): string {
-  const who = `${name ?? 'another PC'}${version === null ? '' : ` (version ${version})`}`;
-  const outdated = highest > ours.highest ? 'this PC' : (name ?? 'the other PC');
-  return `${who} speaks ${rangeText({ lowest, highest })}, this PC ${rangeText(ours)}: update issue-mesh on ${outdated}`;
+/** Formats the protocol mismatch error, naming the PC to update. */
+function formatProtocolMismatch(
+  { name, version, lowest, highest }: IncompatiblePeer,
+  localProtocols: ProtocolRange,
+): string {
+  const peerLabel = `${name ?? 'another PC'}${version === null ? '' : ` (version ${version})`}`;
+  const outdatedPc = highest > localProtocols.highest ? 'this PC' : (name ?? 'the other PC');
+  return `${peerLabel} speaks ${formatProtocolRange({ lowest, highest })}, this PC ${formatProtocolRange(localProtocols)}: update issue-mesh on ${outdatedPc}`;
 }
 
-const rangeText = ({ lowest, highest }: Protocols): string =>
+const formatProtocolRange = ({ lowest, highest }: ProtocolRange): string =>
   lowest === highest ? `protocol ${lowest}` : `protocols ${lowest} to ${highest}`;
 
 function parse<T>(schema: z.ZodType<T>, value: unknown, now: WallMs): Decoded<T> {
-  if (!isBounded(value, greatestNumber(now)))
+  if (!isBounded(value, maxAcceptedNumber(now)))
     return failure('a number is too large, or the value is nested too deeply');
   const parsed = schema.safeParse(value);
   return parsed.success ? { ok: true, value: parsed.data } : failure(z.prettifyError(parsed.error));
 }
 
-const failure = (reason: string): Failure => ({ ok: false, reason });
+const failure = (reason: string): DecodeFailure => ({ ok: false, reason });

@@ -3,7 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
 import { type Checkpoint, checkpointSchema, savedWorkSchema, unsavedWorkSchema } from './checkpoint.ts';
 import { extensible, isBounded } from './values/bounds.ts';
-import { fromBytes, toBytes } from './values/cbor.ts';
+import { decodeCbor, encodeCbor } from './values/cbor.ts';
 import {
   hostIdSchema,
   type PeerId,
@@ -13,24 +13,24 @@ import {
   type WallMs,
   wallMsSchema,
 } from './values/ids.ts';
-import { greatestNumber, Limits } from './values/limits.ts';
+import { Limits, maxAcceptedNumber } from './values/limits.ts';
 import { Priorities, TriggerEvents } from './values/names.ts';
-import { isNewer, orNewer, wordOf } from './values/newer.ts';
+import { isNewerPlaceholder, openEnum, openUnion } from './values/newer.ts';
 
-/** A record is limited in bytes, and a character takes up to three. */
-const textOfBytes = (most: number) =>
+/** A string schema limited by UTF-8 size: records are limited in bytes, and a character takes up to three. */
+const utf8StringSchema = (maxBytes: number) =>
   z
     .string()
-    .max(most)
-    .refine((text) => utf8ToBytes(text).length <= most, `longer than ${most / 1024} KiB`);
+    .max(maxBytes)
+    .refine((text) => utf8ToBytes(text).length <= maxBytes, `longer than ${maxBytes / 1024} KiB`);
 
 import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts';
 
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
 /**
- * Where the work is done. A path exists only on the PC it was submitted on, `host`, so other PCs decline. `folder`
- * identifies the folder for other peers on the same PC.
+ * The repository to work on. A path exists only on `host`, the PC where it was submitted, so other PCs decline.
+ * `folder` identifies the folder to other peers on the same PC.
  */
 export const knownRepositorySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('github'), owner: z.string().min(1).max(100), name: z.string().min(1).max(100) }),
@@ -43,10 +43,10 @@ export const knownRepositorySchema = z.discriminatedUnion('type', [
   }),
 ]);
 export type Repository = z.infer<typeof knownRepositorySchema>;
-export const repositorySchema = orNewer<Repository>(knownRepositorySchema, 'type', { type: 'git', url: 'newer' });
+export const repositorySchema = openUnion<Repository>(knownRepositorySchema, 'type', { type: 'git', url: 'newer' });
 
-/** What people call it: `owner/name`, an address or a path. */
-export function repositoryText(repository: Repository): string {
+/** Formats a repository for display: `owner/name`, a URL or a path. */
+export function formatRepository(repository: Repository): string {
   switch (repository.type) {
     case 'github':
       return `${repository.owner}/${repository.name}`;
@@ -59,8 +59,8 @@ export function repositoryText(repository: Repository): string {
 
 /** The event on a watched repository that started the work. */
 export const triggerSchema = extensible({
-  event: wordOf(TriggerEvents),
-  /** The login of the account that did it. */
+  event: openEnum(TriggerEvents),
+  /** The login of the account that triggered the event. */
   by: z.string().min(1).max(100),
   /** By GitHub's clock. */
   at: wallMsSchema,
@@ -76,110 +76,121 @@ const forkSchema = z.object({
 });
 export type Fork = z.infer<typeof forkSchema>;
 
-const FollowUps = ['reviews', 'checks', 'conflict'] as const;
+const FollowUpReasons = ['reviews', 'checks', 'conflict'] as const;
 
-/** A person's own unfinished work, from which the first attempt continues. Absent = none. */
+/** A user's unfinished work, from which the first attempt continues. */
 const handover = checkpointSchema.optional();
 
-const sources = z.discriminatedUnion('type', [
+const knownSourceSchema = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('issue'),
     number: z.int().positive(),
     url: z.string().max(1_000),
     author: z.string().max(100),
     labels: z.array(z.string().max(100)).max(100),
-    /** Absent if a person submitted the issue. */
+    /** Absent if a user submitted the issue manually. */
     trigger: triggerSchema.optional(),
     handover,
   }),
   z.object({ type: z.literal('prompt'), handover }),
-  /** More work on an open pull request. Its branch gets one more commit. */
+  /** A follow-up on an open pull request, which adds one commit to its branch. */
   z.object({
     type: z.literal('pull'),
     number: z.int().positive(),
     url: z.string().max(1_000),
     branch: z.string().min(1).max(250),
-    /** What the work answers. `conflict`: the branch cannot be merged into its base. */
-    why: wordOf(FollowUps),
-    /** The first comment of each review thread that gets a reply. */
+    /** The reason for the follow-up. `conflict`: the branch cannot be merged into its base. */
+    why: openEnum(FollowUpReasons),
+    /** The id of the first comment of each review thread to reply to. */
     threads: z.array(z.int().positive()).max(Limits.threads),
-    /** Reviews whose own text gets a reply in the conversation. Absent = none. */
+    /** Ids of the reviews whose body gets a reply in the conversation. */
     reviews: z.array(z.int().positive()).max(Limits.threads).optional(),
-    /** Comments in the conversation that get a reply there. Absent = none. */
+    /** Ids of the conversation comments to reply to. */
     comments: z.array(z.int().positive()).max(Limits.threads).optional(),
-    /** Those of `comments` that are on the issue, because there was no pull request yet. Absent = none. */
+    /** The subset of `comments` that were posted on the issue, before the pull request existed. */
     onIssue: z
       .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.threads) })
       .optional(),
-    /** Somebody else has opened it, so only they say when a draft is ready. Absent = the mesh has opened it. */
+    /** Set if the mesh did not open the pull request. Only its author then marks a draft as ready. */
     adopted: z.literal(true).optional(),
     /**
-     * The fork that has the branch. `branch` is then what the repository itself calls it, `pull/12/head`: a version that
-     * does not know forks must not find another branch there.
+     * The fork that has the branch. `branch` is then the base repository's ref, such as `pull/12/head`, so that a
+     * version without fork support cannot pick an unrelated branch of the same name.
      */
     fork: forkSchema.optional(),
-    /** The title and text of the task that opened it. Absent: somebody else did, or an older version asks. */
-    origin: textOfBytes(Limits.origin).optional(),
+    /**
+     * The title and text of the task that opened the pull request. Absent if the mesh did not open it, or if an older
+     * version submitted the follow-up.
+     */
+    origin: utf8StringSchema(Limits.origin).optional(),
   }),
 ]);
-export type Source = z.infer<typeof sources>;
-export const sourceSchema = z.preprocess(decodeSource, orNewer<Source>(sources, 'type', { type: 'prompt' }));
+export type TaskSource = z.infer<typeof knownSourceSchema>;
+export const sourceSchema = z.preprocess(
+  decodeSource,
+  openUnion<TaskSource>(knownSourceSchema, 'type', { type: 'prompt' }),
+);
 
-export const handoverOf = ({ source }: { readonly source: Source }): Checkpoint | null =>
+export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpoint | null =>
   source.type === 'pull' ? null : (source.handover ?? null);
 
 /**
- * An older version would drop `handover`, and start the task without the person's work. So on the wire such a source
- * has a type of its own, which older versions store and vote on, but never work on.
+ * Encodes a draft for the wire. A source with `handover` gets its own type, which older versions store and vote on but
+ * never work on. Otherwise they would drop `handover` and start without the user's work.
  */
-export function encodeDraft<Request extends { readonly source: Source }>(draft: Request): Request {
+export function encodeDraft<Request extends { readonly source: TaskSource }>(draft: Request): Request {
   const { source } = draft;
   return handoverOf(draft) === null ? draft : { ...draft, source: { ...source, type: `${source.type}-handover` } };
 }
 
 function decodeSource(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || !('type' in value) || !('handover' in value)) return value;
-  const type = ['issue', 'prompt'].find((known) => value.type === `${known}-handover`);
+  const type = ['issue', 'prompt'].find((sourceType) => value.type === `${sourceType}-handover`);
   return type === undefined ? value : { ...value, type };
 }
 
 const draftShape = {
   key: taskKeySchema,
   title: z.string().min(1).max(Limits.title),
-  prompt: textOfBytes(Limits.prompt),
+  prompt: utf8StringSchema(Limits.prompt),
   source: sourceSchema,
   repository: repositorySchema,
-  /** The branch to start from. Null = the remote's default. */
+  /** The branch to start from. Null: the remote's default branch. */
   base: z.string().min(1).max(250).nullable(),
-  /** The branch for the result of an issue, if the repository forbids the usual name. Absent = the usual one. */
+  /** The result branch for an issue, if the repository forbids the default name. */
   branch: z.string().min(1).max(200).optional(),
-  /** A folder of a monorepo. Null = the root. */
+  /** A folder of a monorepo. Null: the repository root. */
   path: z.string().min(1).max(500).nullable(),
-  /** The command that must pass before publishing. Null = detected. */
+  /** The command that must pass before publishing. Null: auto-detect. */
   verify: z.string().min(1).max(2_000).nullable(),
-  /** Whether changes to CI workflows are published. They run before anybody has reviewed them. Absent = no. */
+  /**
+   * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
+   */
   allowWorkflows: z.boolean().optional(),
-  /** The model that a person has asked for. Absent = the PC and the specialist choose. */
+  /** The model that the user requested. If absent, the PC and the specialist choose. */
   model: modelSchema.optional(),
-  /** For the pull request. Absent = none. */
+  /** Labels for the pull request. */
   labels: z.array(z.string().min(1).max(Limits.label)).max(20).optional(),
   requires: z.object({
     specialties: z.array(specialtySchema).max(Limits.specialties),
-    /** Specialties requested by a person are a condition. Inferred ones only affect the score. */
+    /**
+     * True if the user requested the specialties, which makes them mandatory. Inferred specialties only affect the
+     * score.
+     */
     explicit: z.boolean(),
     reason: z.string().max(Limits.line),
     /**
-     * The file of the submitter's own specialist, for PCs that lack it. Older versions ignore it here, but would refuse
-     * so large a field at the top.
+     * The definition file of the submitter's custom specialist, for PCs that lack it. Nested here because older
+     * versions would reject an unknown top-level field of this size.
      */
-    specialist: z.object({ name: specialtySchema, file: textOfBytes(Limits.specialist) }).optional(),
+    specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
   }),
-  /** What agents asked in earlier rounds, and what a person answered. Absent = nothing. */
+  /** The questions that agents asked in earlier rounds, with the user's answers. */
   answers: z
     .array(z.object({ question: z.string().max(Limits.question), answer: z.string().min(1).max(Limits.answer) }))
     .max(Limits.answers)
     .optional(),
-  priority: wordOf(Priorities),
+  priority: openEnum(Priorities),
   limits: z.object({
     wallMs: z.int().positive().max(Limits.timerMs),
     idleMs: z.int().positive().max(Limits.timerMs),
@@ -191,39 +202,37 @@ const draftShape = {
 export const draftSchema = extensible(draftShape);
 export type Draft = z.infer<typeof draftSchema>;
 
-/** A request that was made on this PC, so it has nothing that this program does not know. */
-export const ownDraftSchema = extensible({
+/** Strict schema for a draft created on this PC. Rejects values that this version does not know. */
+export const localDraftSchema = extensible({
   ...draftShape,
-  source: sources,
+  source: knownSourceSchema,
   repository: knownRepositorySchema,
   priority: z.enum(Priorities),
-}).refine(isUnderstood, 'an unknown kind of work');
+}).refine(isSupportedDraft, 'an unknown kind of work');
 
 export const taskBodySchema = extensible({
   ...draftShape,
   format: z.literal(1),
-  /** 1, plus one for each retry of the same key. */
+  /** Starts at 1 and increases with each retry of the same key. */
   round: z.int().positive(),
   submitter: peerIdSchema,
   createdAt: wallMsSchema,
-  /** Hex. Distributes the electorates of tasks over the mesh. */
+  /** Random hex string that spreads the electorates of tasks over the mesh. */
   nonce: z.string().regex(/^[0-9a-f]{16,64}$/),
   electorate: z.array(peerIdSchema).min(1).max(Limits.electors),
-  /**
-   * Saved by the previous round, which failed. The first attempt continues from it. Absent if it starts from scratch.
-   */
+  /** The saved work of the failed previous round, from which the first attempt continues. */
   savedWork: savedWorkSchema.optional(),
-  /** Left by the previous round on one PC. An attempt there continues from it. */
+  /** Work that the previous round left on one PC. An attempt on that PC continues from it. */
   unsavedWork: unsavedWorkSchema.optional(),
   /**
-   * For more work on a pull request: the last work on it that was published. The agent continues that session, but the
-   * files come from the branch. Absent if no session is kept.
+   * For a follow-up: the last published work on the pull request. The agent resumes that session, but takes the files
+   * from the branch. Absent if no session was saved.
    */
   savedSession: savedWorkSchema.optional(),
 });
 export type TaskBody = z.infer<typeof taskBodySchema>;
 
-/** The record as it is sent: its canonical bytes, stored and forwarded unchanged, and the submitter's signature. */
+/** The wire form of a record: its canonical bytes, stored and forwarded unchanged, and the submitter's signature. */
 export const signedRecordSchema = z.object({
   bytes: bytesSchema.refine((bytes) => bytes.length <= Limits.record, 'record too large'),
   signature: bytesSchema.refine((bytes) => bytes.length === 64, 'not an Ed25519 signature'),
@@ -237,13 +246,15 @@ export interface Task {
   readonly signed: SignedRecord;
 }
 
-/** Whether this program knows what to do. If not, this peer stores the task and votes on it, but does not work on it. */
-export function isUnderstood({ source, repository }: Draft): boolean {
-  const isKnown = source.type !== 'pull' || FollowUps.some((why) => why === source.why);
-  return isKnown && !isNewer(source) && !isNewer(repository);
+/**
+ * Whether this version understands the task. If not, the peer stores the task and votes on it, but does not work on it.
+ */
+export function isSupportedDraft({ source, repository }: Draft): boolean {
+  const isKnown = source.type !== 'pull' || FollowUpReasons.some((why) => why === source.why);
+  return isKnown && !isNewerPlaceholder(source) && !isNewerPlaceholder(repository);
 }
 
-/** The request, without what the peer added to it. */
+/** Returns the original request, without the fields that the submitting peer added. */
 export function draftOf({ body }: Pick<Task, 'body'>): Draft {
   const { format, round, submitter, createdAt, nonce, electorate, savedWork, unsavedWork, savedSession, ...draft } =
     body;
@@ -258,21 +269,21 @@ export const taskIdOf = (bytes: Uint8Array): TaskId => bytesToHex(sha256(bytes))
 /** Creates the record of a task. `sign` must be deterministic (Ed25519 is), so that this function is pure. */
 export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
-  // A copy, because the encoder returns a part of a larger buffer, which would stay in memory for as long as the task.
-  const bytes = new Uint8Array(toBytes(encodeDraft(body)));
-  // Only a specialist can make a record too large. The task works without it.
+  // Copy the bytes: the encoder returns a view of a larger buffer, which the task would otherwise keep in memory.
+  const bytes = new Uint8Array(encodeCbor(encodeDraft(body)));
+  // Only the specialist file can make a record too large. Drop it in that case, since the task works without it.
   const { specialist, ...requires } = body.requires;
   if (bytes.length > Limits.record && specialist !== undefined) return signTask({ ...body, requires }, sign);
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 
 /**
- * Decodes and verifies a record. Returns the reason if it is invalid, since a hostile or damaged record is expected
- * input. Pass `now` for a record from another peer. A stored one was checked before.
+ * Decodes and verifies a record. Returns the reason instead of throwing, since malicious or corrupt records are
+ * expected input. Pass `now` to bounds-check a record from another peer; stored records were already checked.
  */
-export function openTask(signed: SignedRecord, verify: Verify, now?: WallMs): Task | { readonly invalid: string } {
-  const value = fromBytes(signed.bytes);
-  if (now !== undefined && !isBounded(value, greatestNumber(now))) return { invalid: 'a number in it is too large' };
+export function verifyTask(signed: SignedRecord, verify: Verify, now?: WallMs): Task | { readonly invalid: string } {
+  const value = decodeCbor(signed.bytes);
+  if (now !== undefined && !isBounded(value, maxAcceptedNumber(now))) return { invalid: 'a number in it is too large' };
   const parsed = taskBodySchema.safeParse(value);
   if (!parsed.success) return { invalid: z.prettifyError(parsed.error) };
   const body = parsed.data;
@@ -281,8 +292,10 @@ export function openTask(signed: SignedRecord, verify: Verify, now?: WallMs): Ta
   return { id: taskIdOf(signed.bytes), body, signed };
 }
 
-/** The branch for the result. Every peer computes the same name, so the forge can refuse a second result. */
-export function branchOf(task: Pick<Task, 'id' | 'body'>): string {
+/**
+ * Returns the name of the result branch. Every peer computes the same name, so the forge can reject a second result.
+ */
+export function resultBranchOf(task: Pick<Task, 'id' | 'body'>): string {
   const { source, round, branch } = task.body;
   const suffix = round > 1 ? `-${round}` : '';
   switch (source.type) {
@@ -296,28 +309,28 @@ export function branchOf(task: Pick<Task, 'id' | 'body'>): string {
 }
 
 /**
- * The branches that may hold the task's result, in the order in which they are tried. Another mesh or a person may have
- * used the first name. The second one contains the start of `event`, so it belongs to this mesh.
+ * Returns the branch names to try for the result, in order. Another mesh or a user may have taken the first name. The
+ * second name includes a prefix of `eventId`, which is unique to this mesh.
  */
-export function branchesOf(task: Pick<Task, 'id' | 'body'>, event: string): readonly [string, ...string[]] {
-  const usual = branchOf(task);
-  return task.body.source.type === 'issue' ? [usual, `${usual}-${event.slice(0, 8)}`] : [usual];
+export function candidateBranchesOf(task: Pick<Task, 'id' | 'body'>, eventId: string): readonly [string, ...string[]] {
+  const defaultName = resultBranchOf(task);
+  return task.body.source.type === 'issue' ? [defaultName, `${defaultName}-${eventId.slice(0, 8)}`] : [defaultName];
 }
 
-/** Whether a mesh has made the branch for this issue. */
-export const isBranchFor = (issue: number, branch: string): boolean =>
+/** Whether the branch name is one that a mesh generates for this issue. */
+export const isBranchForIssue = (issue: number, branch: string): boolean =>
   branch === `peer/issue-${issue}` || branch.startsWith(`peer/issue-${issue}-`);
 
 /**
- * Names what a task answers: an event on a pull request, or its own key and round. The task's commits carry this name,
- * because two tasks may answer the same during a network cut, and only one of them may publish. Other meshes may work on
- * the same issue too, so `mesh` is a secret that only this mesh knows.
+ * Returns the id of the event that a task responds to, derived from its key and round. The task's commits carry this
+ * id: during a network partition, two tasks may respond to the same event, and only one may publish. Except for
+ * follow-ups, the id includes `meshSecret`, because other meshes may work on the same issue.
  */
-export function eventOf({ source, key, round }: TaskBody, mesh: string): string {
-  const name = source.type === 'pull' ? `${key} ${round}` : `${mesh} ${key} ${round}`;
+export function eventIdOf({ source, key, round }: TaskBody, meshSecret: string): string {
+  const name = source.type === 'pull' ? `${key} ${round}` : `${meshSecret} ${key} ${round}`;
   return bytesToHex(sha256(utf8ToBytes(name))).slice(0, 32);
 }
 
-/** The branch that the work starts from. Null = the remote's default. */
+/** Returns the branch that the work starts from, or null for the remote's default branch. */
 export const startBranchOf = ({ source, base }: TaskBody): string | null =>
   source.type === 'pull' ? source.branch : base;

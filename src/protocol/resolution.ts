@@ -1,26 +1,29 @@
 import { z } from 'zod';
 import { type TaskId, taskIdSchema, wallMsSchema } from './values/ids.ts';
-import type { PullFacts, WatchKey } from './watch.ts';
+import type { PullRequestStatus, WatchKey } from './watch.ts';
 
 /**
- * `merged`, `closed`: its pull request, or its branch in a folder. `dismissed`: nothing more is to be done. `taken`: a
- * person continues the work in their own clone.
+ * `merged`, `closed`: the state of the task's pull request, or of its branch in a local repository. `dismissed`: no
+ * further work is needed. `taken`: a user continues the work in their own clone.
  */
 export const ResolutionStates = ['merged', 'closed', 'dismissed', 'taken'] as const;
 
-/** What a person has made of a task that has ended. */
+/** What a user did with a task after it ended. */
 export const resolutionSchema = z.object({
   state: z.enum(ResolutionStates),
   at: wallMsSchema,
-  /** A login on GitHub, or the name of the PC where it was done. Null if that is not known. */
+  /** A GitHub login, or the name of the PC where the user resolved the task. Null if unknown. */
   by: z.string().max(100).nullable(),
 });
 export type Resolution = Readonly<z.infer<typeof resolutionSchema>>;
 
-/** Why the task of a person who has taken it over has ended. */
-export const takenReason = (by: string): string => `a person continues the work on ${by}`;
+/** Formats the end reason of a task that a user took over. */
+export const formatTakeoverReason = (by: string): string => `a person continues the work on ${by}`;
 
-/** Every peer picks the same one, in any order of arrival: the more final state, then the earlier time. */
+/**
+ * Picks the same resolution on every peer, regardless of arrival order: the more final state wins, then the earlier
+ * time.
+ */
 export function mergeResolutions(a: Resolution | null, b: Resolution | null): Resolution | null {
   if (a === null || b === null) return a ?? b;
   const order = precedence[b.state] - precedence[a.state] || a.at - b.at;
@@ -29,11 +32,11 @@ export function mergeResolutions(a: Resolution | null, b: Resolution | null): Re
 
 const precedence = { dismissed: 0, taken: 1, closed: 2, merged: 3 } as const;
 
-/** GitHub has no account `_`. */
+/** Cannot collide with a real repository, because GitHub has no account `_`. */
 const wirePrefix = '_/';
 
-/** On the wire, a resolution has the shape of a pull request's state, because every released version reads that. */
-export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): PullFacts => ({
+/** Encodes a resolution as the state of a fake pull request, because every released version can read that shape. */
+export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): PullRequestStatus => ({
   repository: `${wirePrefix}${task}` as WatchKey,
   number: 1,
   state: state === 'merged' ? 'merged' : 'closed',
@@ -45,12 +48,17 @@ export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): P
   ...(state === 'taken' && { taken: true }),
 });
 
-/** Null for the state of a real pull request. Only the task tells `closed` from `dismissed`: see `Resolutions`. */
-export function decodeResolution(facts: PullFacts): { readonly task: TaskId; readonly resolution: Resolution } | null {
-  const { repository, state, at, endedBy = null, taken } = facts;
+/**
+ * Returns null for the state of a real pull request. `closed` is decoded as `dismissed`, because only the task can
+ * distinguish the two: see `Resolutions`.
+ */
+export function decodeResolution(
+  pull: PullRequestStatus,
+): { readonly task: TaskId; readonly resolution: Resolution } | null {
+  const { repository, state, at, endedBy = null, taken } = pull;
   if (!repository.startsWith(wirePrefix) || state === 'open') return null;
   const task = taskIdSchema.safeParse(repository.slice(wirePrefix.length));
   if (!task.success) return null;
-  const unmerged = taken === true ? 'taken' : 'dismissed';
-  return { task: task.data, resolution: { state: state === 'merged' ? state : unmerged, at, by: endedBy } };
+  const unmergedState = taken === true ? 'taken' : 'dismissed';
+  return { task: task.data, resolution: { state: state === 'merged' ? state : unmergedState, at, by: endedBy } };
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { compareVersions, describeVersion, type Version, versionSchema } from './ballot.ts';
-import { answerSchema } from './bids.ts';
+import { bidAnswerSchema } from './bids.ts';
 import { declineGroupsSchema } from './causes.ts';
 import { compareGenerations, type Generation, originId } from './generation.ts';
 import { isTerminal, type TaskState, taskStateSchema } from './state.ts';
@@ -10,7 +10,7 @@ import { generationIdSchema, type PeerId, peerIdSchema, taskIdSchema, wallMsSche
 import { Limits } from './values/limits.ts';
 import { costSchema } from './values/schemas.ts';
 
-/** One line of a task's story. For people, never for decisions. */
+/** One event in a task's history. For display only, never used for decisions. */
 export const storyEventSchema = extensible({
   at: wallMsSchema,
   by: peerIdSchema,
@@ -23,24 +23,24 @@ export const storyEventSchema = extensible({
 });
 export type StoryEvent = z.infer<typeof storyEventSchema>;
 
-export const rankedAnswerSchema = z.object({ peer: peerIdSchema, answer: answerSchema });
+export const rankedAnswerSchema = z.object({ peer: peerIdSchema, answer: bidAnswerSchema });
 export type RankedAnswer = z.infer<typeof rankedAnswerSchema>;
 
-/** What a leader says about a committed state. */
-export const remarksShape = {
+/** The metadata that a leader announces along with a committed state. */
+export const commitMetadataShape = {
   task: taskIdSchema,
   version: versionSchema,
   leader: peerIdSchema.nullable(),
   /** Why no peer takes the task: empty if no peer has answered, null if the task is not waiting. */
   stalled: declineGroupsSchema.nullable(),
-  /** The answers of the last auction. Empty if they have been told before. */
+  /** The responses to the last call for bids. Empty if they were already announced. */
   answers: z.array(rankedAnswerSchema).max(Limits.bidsPerStory),
-  /** What has happened since the last summary. */
+  /** The history events since the last summary. */
   story: z.array(storyEventSchema).max(Limits.storyEventsPerSummary),
 };
 
-/** What a leader tells everybody at every commit. */
-export const summarySchema = extensible({ ...remarksShape, state: taskStateSchema });
+/** The message that a leader broadcasts after every commit. */
+export const summarySchema = extensible({ ...commitMetadataShape, state: taskStateSchema });
 export type Summary = z.infer<typeof summarySchema>;
 
 /** An attempt's progress, in one line. The leader gossips it at most every few seconds. */
@@ -52,9 +52,9 @@ export const progressSchema = z.object({
 });
 export type Progress = z.infer<typeof progressSchema>;
 
-/** Tells which of two states of a task is newer and, after a fork, which copy of the task continues. */
+/** Orders the states of a task. After a fork, it also decides which copy of the task continues. */
 export const stampSchema = z.object({
-  /** 2 = done, 1 = ended without a result, 0 = open or under way. */
+  /** 2 = done, 1 = ended without a result, 0 = open or running. */
   ended: z.int().min(0).max(2),
   generation: z.object({ number: z.int().nonnegative(), id: generationIdSchema }),
   version: versionSchema,
@@ -68,8 +68,9 @@ export function stampOf(state: TaskState, version: Version): Stamp {
 }
 
 /**
- * An ended task beats an open one, and a result beats any other end. Then the later generation wins, then the later
- * version. Without a fork, only the last two ever decide. After a fork, every peer picks the same copy.
+ * Orders stamps. An ended task beats an open task, and a result beats any other end. Then the later generation wins,
+ * then the later version. Without a fork, only generation and version decide. After a fork, every peer picks the same
+ * copy.
  */
 export const compareStamps = (a: Stamp, b: Stamp): number =>
   a.ended - b.ended ||
@@ -84,10 +85,10 @@ export const describeStamp = ({ ended, generation, version }: Stamp): string =>
   `${ended}/${generation.number}.${generation.id}/${describeVersion(version)}`;
 
 /** The version of a generation's initial value. It is lower than any version written later. */
-export const initialVersion = ({ electorate: [first] }: Pick<Generation, 'electorate'>): Version => ({
-  ballot: { number: 0, peer: first as PeerId, incarnation: 0 },
+export const initialVersion = ({ electorate: [firstElector] }: Pick<Generation, 'electorate'>): Version => ({
+  ballot: { number: 0, peer: firstElector as PeerId, incarnation: 0 },
   seq: 0,
 });
 
 /** Whether the generation has had a leader. This proves that a majority of its electors had installed it. */
-export const isAlive = ({ version }: Pick<Stamp, 'version'>): boolean => version.ballot.number > 0;
+export const hasHadLeader = ({ version }: Pick<Stamp, 'version'>): boolean => version.ballot.number > 0;

@@ -11,7 +11,7 @@ declare const brand: unique symbol;
 /** Identifies a watched repository: `owner/name` in lower case. */
 export type WatchKey = string & { readonly [brand]: 'WatchKey' };
 
-/** A GitHub account or repository. Shown on terminals and used in addresses. */
+/** The name of a GitHub account or repository. Restricted because it is shown on terminals and used in URLs. */
 const slugSchema = z
   .string()
   .max(100)
@@ -23,7 +23,7 @@ const botLoginSchema = z
   .max(100)
   .regex(/^[A-Za-z0-9_.[\]-]+$/);
 
-/** In bytes. The first version keeps new fields only if they are small. */
+/** A base branch name, limited in bytes because the first release preserves only small unknown fields. */
 export const watchBaseSchema = z
   .string()
   .min(1)
@@ -37,27 +37,27 @@ export const watchKeySchema = z
 
 /** A repository whose issues start work automatically. */
 export const watchSchema = extensible({
-  /** Both as GitHub spells them. GitHub ignores case, so `WatchKey` is in lower case. */
+  /** `owner` and `name` use GitHub's capitalization. GitHub ignores case, so `WatchKey` is in lower case. */
   owner: slugSchema,
   name: slugSchema,
   /** The label that starts work on an issue. */
   label: z.string().min(1).max(Limits.label),
-  /** Earlier events start nothing. By GitHub's clock. */
+  /** Events before this time, by GitHub's clock, are ignored. */
   since: wallMsSchema,
   /** The only bots whose labels and comments start work. */
   bots: z
     .array(extensible({ login: botLoginSchema, id: z.int().positive() }))
     .max(Limits.botsPerWatch)
     .readonly(),
-  /** What an issue's task and all work on its pull request may cost together. Null = no limit. */
+  /** Cost limit for an issue's task and all its follow-ups together. Null: no limit. */
   budgetUsd: budgetSchema.nullable(),
-  /** The branch that pull requests go to. Absent: the default branch. */
+  /** The base branch for pull requests. Absent: the default branch. */
   base: watchBaseSchema.optional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Absent: no. */
   autoMerge: z.boolean().optional(),
-  /** GitHub's id of it, which stays the same when it is renamed. Absent: no poller has read it yet. */
+  /** GitHub's repository id, which survives renames. Absent until a poller has read it. */
   id: z.int().positive().optional(),
-  /** Its name before it was last renamed. Tasks from then have it in their keys. */
+  /** The repository's name before its last rename. Older tasks use this name in their keys. */
   formerly: watchKeySchema.optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
@@ -65,11 +65,13 @@ export type Watch = Readonly<z.infer<typeof watchSchema>>;
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;
 
-/** How a peer's advert names a watched repository that it can read. */
+/** Returns the short hash that identifies a watched repository in a peer's advert. */
 export const pollIdOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);
 export const pollIdSchema = z.string().regex(/^[0-9a-f]{16}$/);
 
-/** The last edit of one watch. `watch` is null if it was removed: an older edit must not bring it back. */
+/**
+ * The latest edit of a watch. A removal is stored with `watch: null`, so that an older edit cannot restore the watch.
+ */
 export const watchEntrySchema = extensible({
   key: watchKeySchema,
   edit: editSchema,
@@ -78,7 +80,7 @@ export const watchEntrySchema = extensible({
 export type WatchEntry = Readonly<z.infer<typeof watchEntrySchema>>;
 
 /** The state of a pull request that the mesh has opened, as the repository's poller last saw it. */
-export const pullFactsSchema = extensible({
+export const pullStatusSchema = extensible({
   repository: watchKeySchema,
   number: z.int().positive(),
   state: z.enum(['open', 'closed', 'merged']),
@@ -86,23 +88,23 @@ export const pullFactsSchema = extensible({
   checks: z.enum(['running', 'passed', 'failed']).nullable().catch(null),
   /** What the reviewers decided. Null if they have not decided. */
   review: z.enum(['approved', 'changes-requested']).nullable().catch(null),
-  /** Whether a person has stopped the work on it. */
+  /** Whether a user has stopped the work on the pull request. */
   isStopped: z.boolean(),
-  /** Its newest commit. Absent: it is closed, or an older peer has read it. */
+  /** The head commit. Absent if the pull request is closed or an older peer polled it. */
   head: commitIdSchema.optional(),
-  /** What only a person can do before it is merged, such as `a review by @acme/web`. Absent: nothing is known. */
+  /** The human action that blocks the merge, such as `a review by @acme/web`. Absent if none is known. */
   waitsFor: z.string().max(Limits.waitsFor).optional(),
-  /** When it was merged or closed, by GitHub's clock, and by whom. Absent: not known. */
+  /** When the pull request was merged or closed, by GitHub's clock, if known. */
   endedAt: wallMsSchema.optional(),
   endedBy: z.string().max(100).optional(),
   /**
-   * Set if it needed nothing at that time: a hash of what GitHub and the mesh showed. A poller that computes the same one
-   * need not read it.
+   * Hash of the GitHub and mesh state, set only if the pull request needed no work. A poller that computes the same
+   * hash can skip reading the pull request.
    */
   digest: z.string().max(32).optional(),
   at: wallMsSchema,
 });
-export type PullFacts = Readonly<z.infer<typeof pullFactsSchema>>;
+export type PullRequestStatus = Readonly<z.infer<typeof pullStatusSchema>>;
 
-export const pullIdOf = ({ repository, number }: Pick<PullFacts, 'repository' | 'number'>): string =>
+export const pullIdOf = ({ repository, number }: Pick<PullRequestStatus, 'repository' | 'number'>): string =>
   `${repository}!${number}`;

@@ -3,75 +3,80 @@ import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
-import { programIn } from './processes/search-path.ts';
-import type { Sandboxes } from './sandbox.ts';
-import { whyNot } from './why-not.ts';
+import { findExecutable } from './processes/search-path.ts';
+import type { SandboxFactory } from './sandbox.ts';
+import { explainBubblewrapFailure } from './why-not.ts';
 
 export interface SandboxOptions {
   /** `require` works like `auto` here; the caller refuses to continue without a sandbox. */
   readonly mode: 'auto' | 'require' | 'off';
   readonly peerHome: string;
-  /** What the person allows agents to reach: `host`, `*.host`, each with or without `:port`, or addresses. */
+  /** The hosts that the user allows agents to reach: `host`, `*.host` or an IP address, with an optional `:port`. */
   readonly allowHosts: readonly string[];
   /** The name or path of bubblewrap. */
   readonly program?: string;
-  /** The name or path of sandbox-runtime's program. */
+  /** The name or path of the sandbox-runtime executable. */
   readonly runtime?: string;
   readonly lookup?: Lookup;
 }
 
 export type OpenedSandboxes =
-  | { readonly type: 'sandbox'; readonly sandboxes: Sandboxes }
-  /** The reason includes the fix. */
+  | { readonly type: 'sandbox'; readonly sandboxes: SandboxFactory }
+  /** No sandbox is available. `reason` includes the fix. */
   | { readonly type: 'none'; readonly reason: string };
 
-/** The version of sandbox-runtime that the tests run. */
+/** The sandbox-runtime version that the tests run against. */
 export const runtimeVersion = '0.0.84';
-const runtimeInstall = `\`npm install -g @anthropic-ai/sandbox-runtime@${runtimeVersion}\``;
+const runtimeInstallHint = `\`npm install -g @anthropic-ai/sandbox-runtime@${runtimeVersion}\``;
 
-/** Finds out by a trial run whether this PC can confine agents. bubblewrap comes first, because it hides more. */
+/** Probes which sandbox works on this PC. Prefers bubblewrap, because it hides more. */
 export async function openSandboxes(options: SandboxOptions): Promise<OpenedSandboxes> {
-  if (options.mode === 'off') return none('switched off: `--sandbox auto` switches it on');
+  if (options.mode === 'off') return unavailable('switched off: `--sandbox auto` switches it on');
   if (!isLinux) return openRuntime(options);
-  const first = await openBubblewrap(options);
-  if (first.type === 'sandbox') return first;
-  const second = await openRuntime(options);
-  return second.type === 'sandbox' ? second : first;
+  const bubblewrapResult = await openBubblewrap(options);
+  if (bubblewrapResult.type === 'sandbox') return bubblewrapResult;
+  const runtimeResult = await openRuntime(options);
+  return runtimeResult.type === 'sandbox' ? runtimeResult : bubblewrapResult;
 }
 
-/** The peer's own PATH: an agent's may differ. */
+/** The peer's own PATH, which may differ from an agent's. */
 const searchPath = (): readonly string[] => (process.env.PATH ?? '').split(delimiter);
 
-const partsOf = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOptions) => ({
-  personHome: homedir(),
+const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOptions) => ({
+  userHome: homedir(),
   peerHome,
   allowHosts,
   lookup,
 });
 
 async function openBubblewrap(options: SandboxOptions): Promise<OpenedSandboxes> {
-  const program = await programIn(searchPath(), options.program ?? 'bwrap');
-  if (program === null) return none("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
-  const nsenter = await programIn([...searchPath(), '/usr/bin'], 'nsenter');
-  if (nsenter === null) return none("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
-  // Its parsers of settings take time to load, and most commands need no sandbox.
-  const { Bubblewrap, probe } = await import('./bubblewrap.ts');
-  const parts = { ...partsOf(options), program, nsenter };
-  const failure = await probe(parts);
-  if (failure !== null) return none(await whyNot(failure));
-  const open: Sandboxes['open'] = (onDenied) => new Bubblewrap(parts, onDenied);
+  const program = await findExecutable(searchPath(), options.program ?? 'bwrap');
+  if (program === null)
+    return unavailable("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
+  const nsenter = await findExecutable([...searchPath(), '/usr/bin'], 'nsenter');
+  if (nsenter === null)
+    return unavailable("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
+  // Import lazily: the config parsers are slow to load, and most commands need no sandbox.
+  const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
+  const deps = { ...commonDeps(options), program, nsenter };
+  const failure = await probeBubblewrap(deps);
+  if (failure !== null) return unavailable(await explainBubblewrapFailure(failure));
+  const open: SandboxFactory['open'] = (onDenied) => new Bubblewrap(deps, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
 }
 
 export async function openRuntime(options: SandboxOptions): Promise<OpenedSandboxes> {
-  const found = await programIn(searchPath(), options.runtime ?? 'srt');
-  if (found === null) return none(`sandbox-runtime is not installed: ${runtimeInstall}`);
-  const [{ Runtime }, { probe }] = await Promise.all([import('./runtime/runtime.ts'), import('./runtime/probe.ts')]);
-  const parts = { ...partsOf(options), program: await realpath(found), allowsServers: true };
-  const failure = await probe(parts);
-  if (failure !== null) return none(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstall}`);
-  const open: Sandboxes['open'] = (onDenied) => new Runtime(parts, onDenied);
+  const executable = await findExecutable(searchPath(), options.runtime ?? 'srt');
+  if (executable === null) return unavailable(`sandbox-runtime is not installed: ${runtimeInstallHint}`);
+  const [{ RuntimeSandbox }, { probeRuntime }] = await Promise.all([
+    import('./runtime/runtime.ts'),
+    import('./runtime/probe.ts'),
+  ]);
+  const deps = { ...commonDeps(options), program: await realpath(executable), allowsServers: true };
+  const failure = await probeRuntime(deps);
+  if (failure !== null) return unavailable(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstallHint}`);
+  const open: SandboxFactory['open'] = (onDenied) => new RuntimeSandbox(deps, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'sandbox-runtime', isInPlace: true, open } };
 }
 
-const none = (reason: string): OpenedSandboxes => ({ type: 'none', reason });
+const unavailable = (reason: string): OpenedSandboxes => ({ type: 'none', reason });

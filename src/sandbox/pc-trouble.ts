@@ -1,7 +1,7 @@
 import type { Cause } from '../protocol/causes.ts';
 
-/** This PC had to end the work, for a reason that the agent has not caused. The attempt does not count as a failure. */
-export class PcTrouble extends Error {
+/** A fault of this PC, not of the agent, ended the work. The attempt does not count as a failure. */
+export class HostFaultError extends Error {
   override readonly name = 'PcTrouble';
   readonly why: Cause;
 

@@ -1,87 +1,89 @@
 import { join } from 'node:path';
 import type { SupervisedCommand } from './processes/supervised.ts';
 
-/** What belongs to an attempt on this PC, as absolute paths. */
-export interface Places {
+/** The absolute paths that belong to an attempt on this PC. */
+export interface AttemptPaths {
   readonly clone: string;
-  /** The repository's name, as one part of a path. In a sandbox, the clone is at `/code/<name>`. */
+  /** The repository's name, as a single path segment. In a sandbox, the clone is at `/code/<name>`. */
   readonly name: string;
-  /** The executor's folder and its session. */
+  /** The executor's folder and its session folder. */
   readonly writable: readonly string[];
-  /** What the writable folders depend on: the mirror from which the clone borrows objects. */
+  /** Read-only folders that the writable folders depend on: the mirror from which the clone borrows objects. */
   readonly readable: readonly string[];
   /**
-   * The sandbox's own folder, created when needed. It must be outside all writable folders, so that the agent cannot
-   * choose what is mounted.
+   * The sandbox's state folder, created on demand. It must be outside all writable folders, so that the agent cannot
+   * influence what is mounted.
    */
-  readonly own: string;
+  readonly stateDir: string;
 }
 
-/** What commands see in the place of the person's home. */
-export const homeIn = ({ own }: Pick<Places, 'own'>): string => join(own, 'home');
+/** Returns the folder that commands see in place of the user's home. */
+export const sandboxHomeOf = ({ stateDir }: Pick<AttemptPaths, 'stateDir'>): string => join(stateDir, 'home');
 
-/** What a command needs beyond its attempt's places and the system's programs. */
-export interface Needs {
+/** The access that a command needs beyond its attempt's folders and the system files. */
+export interface SandboxNeeds {
   readonly readable: readonly string[];
   readonly writable: readonly string[];
   /**
-   * Hosts that the command must reach, whatever the person's allow-list says. `host` is a public one, reached by HTTP
-   * or HTTPS. `host:port` may also be on this PC or its network. A `host:port` of the loopback is available at its
-   * usual address.
+   * Hosts that the command must reach, regardless of the user's allow-list. A bare `host` must be public and is reached
+   * by HTTP or HTTPS. A `host:port` may also be on this PC or its network. A loopback `host:port` is available at the
+   * same address in the sandbox.
    */
   readonly hosts: readonly string[];
-  /** A login that the command itself uses, but nothing that it starts by `innerShell`. */
+  /** Credentials that the command may use, but that are hidden from everything it starts through the inner shell. */
   readonly login?: LoginNeeds;
 }
 
 export interface LoginNeeds {
   /**
-   * The folder where the command's program keeps its login, and renews it. Everything else in it is hidden. Null if the
-   * login is a variable.
+   * The folder where the CLI stores and refreshes its credentials. Everything else in it is hidden. Null if the
+   * credentials are in an environment variable.
    */
   readonly folder: string | null;
-  /** The login's own file in `folder`. */
+  /** Name of the credentials file in `folder`. */
   readonly file: string;
-  /** Variables that may contain the login. */
+  /** Environment variables that may contain the credentials. */
   readonly variables: readonly string[];
-  /** Other folders in place of those with these names in `folder`. */
+  /** Maps the name of an entry in `folder` to the folder that is mounted in its place. */
   readonly replaced: Readonly<Record<string, string>>;
-  /** The program starts commands with the shell that /etc/passwd names, and cannot be told to use `innerShell`. */
+  /** Set if the CLI runs commands with the shell from /etc/passwd and cannot be configured to use the inner shell. */
   readonly usesUserShell?: boolean;
-  /** For people: whose login it is, and the variable for a key in its place. */
+  /** For error messages: the CLI's name, and the API key variable that can replace the login. */
   readonly names: { readonly program: string; readonly key: string };
 }
 
 /** Confines everything that an agent starts to the attempt's own files and the allowed hosts. Used for one attempt. */
 export interface Sandbox {
   readonly name: string;
-  /** It mounts nothing: each clone keeps its own path, and there is no `innerShell`. */
+  /** True if the sandbox mounts nothing: each clone keeps its host path, and there is no inner shell. */
   readonly isInPlace?: boolean;
   /**
-   * Returns the same command, confined to `places` and `needs`. It can leave files only in their writable folders, and
-   * its home is private.
+   * Returns the command, confined to `places` and `needs`. The confined command can persist files only in their
+   * writable folders, and has a private home.
    * @throws SandboxError
    */
-  confine(command: SupervisedCommand, needs: Needs, places: Places): Promise<SupervisedCommand>;
-  /** Where commands see a path of this PC. */
-  pathOf(path: string, places: Places): string;
-  /** The entries of `allowHosts` that were missed since the last command started. */
+  confine(command: SupervisedCommand, needs: SandboxNeeds, places: AttemptPaths): Promise<SupervisedCommand>;
+  /** Maps a host path to the path that commands see. */
+  toSandboxPath(path: string, places: AttemptPaths): string;
+  /**
+   * Returns the `allowHosts` entries that would have allowed the connections blocked since the last command started.
+   */
   blockedHosts(): readonly string[];
-  /** Ends the sandbox's network. */
+  /** Shuts down the sandbox's network. */
   close(): Promise<void>;
 }
 
-/** `Sandbox.confine` for one attempt's places. */
-export type Confine = (command: SupervisedCommand, needs: Needs) => Promise<SupervisedCommand>;
+/** `Sandbox.confine`, bound to the paths of one attempt. */
+export type Confine = (command: SupervisedCommand, needs: SandboxNeeds) => Promise<SupervisedCommand>;
 
-/** Reports in one line what the sandbox has denied or cannot hide, and the fix. */
+/** Receives a one-line message about something that the sandbox denied or cannot hide, including the fix. */
 export type OnDenied = (detail: string) => void;
 
-/** What a peer uses to confine its agents. */
-export interface Sandboxes {
+/** Creates a sandbox for each attempt of a peer. */
+export interface SandboxFactory {
   /** Null if agents are not confined. */
   readonly name: string | null;
-  /** See `Sandbox`. */
+  /** See `Sandbox.isInPlace`. */
   readonly isInPlace?: boolean;
   open(onDenied: OnDenied): Sandbox;
 }
@@ -90,11 +92,11 @@ export const noSandbox: Sandbox = {
   name: 'none',
   isInPlace: true,
   confine: async (command) => command,
-  pathOf: (path) => path,
+  toSandboxPath: (path) => path,
   blockedHosts: () => [],
   close: async () => {},
 };
-export const noSandboxes: Sandboxes = { name: null, isInPlace: true, open: () => noSandbox };
+export const noSandboxFactory: SandboxFactory = { name: null, isInPlace: true, open: () => noSandbox };
 
 /** The command cannot be confined here. The message names what is missing. */
 export class SandboxError extends Error {

@@ -1,13 +1,13 @@
 import { access, readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { isIn } from './files/visible-files.ts';
+import { isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
-import type { Sandboxes } from './sandbox.ts';
+import type { SandboxFactory } from './sandbox.ts';
 
-/** What a person shares with agents in config.json, and how much of this PC they may use. */
-export interface Shared {
+/** The settings in config.json for what agents may access and how much of this PC they may use. */
+export interface SharingSettings {
   /** Names of environment variables. */
   readonly passEnv: readonly string[];
   readonly allowPaths: readonly string[];
@@ -17,13 +17,17 @@ export interface Shared {
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Extends the sandboxes so that agents and tests also see what the person shares, and this PC's certificates, and stay
- * within the limits.
+ * Wraps a sandbox factory so that agents and tests get the user's shared paths and variables and this PC's
+ * certificates, and run under the resource limits.
  */
-export async function sharing(sandboxes: Sandboxes, shared: Shared, env: Environment): Promise<Sandboxes> {
-  const passed = shared.passEnv.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]] as const]));
-  const paths = shared.allowPaths.map((path) => path.replace(/^~(?=\/)/, homedir()));
-  const readable = await existing([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
+export async function withSharedAccess(
+  sandboxes: SandboxFactory,
+  settings: SharingSettings,
+  env: Environment,
+): Promise<SandboxFactory> {
+  const passedEnv = settings.passEnv.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]] as const]));
+  const paths = settings.allowPaths.map((path) => path.replace(/^~(?=\/)/, homedir()));
+  const readable = await filterExisting([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
   return {
     ...sandboxes,
     open: (onDenied) => {
@@ -33,11 +37,11 @@ export async function sharing(sandboxes: Sandboxes, shared: Shared, env: Environ
         isInPlace: sandbox.isInPlace === true,
         confine: (command, needs, places) =>
           sandbox.confine(
-            { ...command, env: { ...Object.fromEntries(passed), ...command.env }, limits: shared.limits },
+            { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },
             { ...needs, readable: [...needs.readable, ...readable] },
             places,
           ),
-        pathOf: (path, places) => sandbox.pathOf(path, places),
+        toSandboxPath: (path, places) => sandbox.toSandboxPath(path, places),
         blockedHosts: () => sandbox.blockedHosts(),
         close: () => sandbox.close(),
       };
@@ -45,8 +49,8 @@ export async function sharing(sandboxes: Sandboxes, shared: Shared, env: Environ
   };
 }
 
-async function existing(paths: readonly string[]): Promise<readonly string[]> {
-  const found = await Promise.all(
+async function filterExisting(paths: readonly string[]): Promise<readonly string[]> {
+  const results = await Promise.all(
     [...new Set(paths)].map((path) =>
       access(path).then(
         () => path,
@@ -54,54 +58,70 @@ async function existing(paths: readonly string[]): Promise<readonly string[]> {
       ),
     ),
   );
-  return found.filter((path) => path !== null);
+  return results.filter((path) => path !== null);
 }
 
-/** What only a person may decide to show: the output may come from a program that a stranger wrote. */
-const keysAtHome = [
+/**
+ * Credential paths that are never suggested for allowPaths: the output that names them may come from untrusted code.
+ */
+const credentialPaths = [
   ...['.ssh', '.gnupg', '.netrc', '.git-credentials', '.config/gh', '.npmrc', '.pypirc', '.docker'],
   ...['.aws', '.azure', '.kube', '.config/gcloud', '.claude', '.claude.json', '.codex', '.issue-mesh'],
 ];
 
-/** The files below this folder that the line names. */
-const pathsIn = (line: string, folder: string): readonly string[] =>
+/** Extracts the paths under `folder` that a line of output mentions. */
+const extractPaths = (line: string, folder: string): readonly string[] =>
   line
     .split(`${folder}/`)
     .slice(1)
-    .flatMap((rest) => /^[^\s:;,'"`()<>]*[^\s:;,'"`()<>.]/.exec(rest) ?? [])
+    .flatMap((suffix) => /^[^\s:;,'"`()<>]*[^\s:;,'"`()<>.]/.exec(suffix) ?? [])
     .map((name) => join(folder, name));
 
-/** Says which file of the person's home the sandbox hides, if the agent's output names one. */
-export async function hiddenAtHome(output: readonly string[], visible: readonly string[]): Promise<string | null> {
-  const path = await hiddenPathIn(output, visible);
+/** Returns a hint if the agent's output mentions a hidden file in the user's home, otherwise null. */
+export async function explainHiddenHomeFile(
+  output: readonly string[],
+  visiblePaths: readonly string[],
+): Promise<string | null> {
+  const path = await findHiddenHomePath(output, visiblePaths);
   return path && `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
 }
 
-/** The first file of the person's home that the output names and the sandbox hides. */
-export async function hiddenPathIn(output: readonly string[], visible: readonly string[]): Promise<string | null> {
+/** Returns the first hidden file in the user's home that the output mentions, or null. */
+export async function findHiddenHomePath(
+  output: readonly string[],
+  visiblePaths: readonly string[],
+): Promise<string | null> {
   const home = homedir();
-  const keys = keysAtHome.map((name) => join(home, name));
-  // Of a folder that the agent sees in part, the output may name that part.
-  const isHidden = (path: string): boolean => !visible.some((one) => isIn(path, one) || isIn(one, path));
-  const named = output.flatMap((line) => pathsIn(line, home));
-  const [path] = await existing(
-    named.filter((one) => isHidden(one) && !keys.some((key) => isIn(one, key) || isIn(key, one))),
+  const credentials = credentialPaths.map((name) => join(home, name));
+  // A partly visible folder does not count as hidden: the output may refer to the visible part.
+  const isHidden = (path: string): boolean =>
+    !visiblePaths.some((candidate) => isWithin(path, candidate) || isWithin(candidate, path));
+  const mentionedPaths = output.flatMap((line) => extractPaths(line, home));
+  const [path] = await filterExisting(
+    mentionedPaths.filter(
+      (candidate) =>
+        isHidden(candidate) &&
+        !credentials.some((credential) => isWithin(candidate, credential) || isWithin(credential, candidate)),
+    ),
   );
   return path ?? null;
 }
 
 /**
- * Says which files beside an agent's own program the sandbox hides, and how to fix it: `main.py` may import
- * `helper.py`. Null if it hides none.
+ * Returns a hint if the sandbox hides files next to a custom agent's executable, otherwise null. For example, `main.py`
+ * may import `helper.py`.
  */
-export async function hiddenBeside(programs: readonly string[], visible: readonly string[]): Promise<string | null> {
-  for (const program of programs) {
-    if (!(await stat(program).catch(() => null))?.isFile()) continue;
-    const folder = dirname(program);
-    const hidden = (await readdir(folder)).filter((name) => name !== basename(program));
-    const named = hidden.slice(0, 3).join(', ');
-    if (hidden.length === 0 || visible.some((one) => isIn(folder, one))) continue;
-    return `the sandbox hides what lies beside ${program} (${named}): if the agent needs it, add "${folder}" to allowPaths in config.json`;
+export async function explainHiddenSiblings(
+  executables: readonly string[],
+  visiblePaths: readonly string[],
+): Promise<string | null> {
+  for (const executable of executables) {
+    if (!(await stat(executable).catch(() => null))?.isFile()) continue;
+    const folder = dirname(executable);
+    const hidden = (await readdir(folder)).filter((name) => name !== basename(executable));
+    const examples = hidden.slice(0, 3).join(', ');
+    if (hidden.length === 0 || visiblePaths.some((candidate) => isWithin(folder, candidate))) continue;
+    return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, add "${folder}" to allowPaths in config.json`;
   }
   return null;
 }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { endingOf } from '../../src/agents/ending.ts';
+import { errorToAttemptResult } from '../../src/agents/ending.ts';
 import { WorkspaceError, type WorkspaceErrorCode } from '../../src/git/errors.ts';
 import { GitError, type GitErrorCode } from '../../src/git/git.ts';
 import { ForgeError, type ForgeErrorCode } from '../../src/github/api/errors.ts';
-import { PcTrouble } from '../../src/sandbox/pc-trouble.ts';
+import { HostFaultError } from '../../src/sandbox/pc-trouble.ts';
 
 test.each([
   ['EACCES', 'system-error'],
@@ -11,8 +11,8 @@ test.each([
   ['ENOSPC', 'disk-full'],
 ])('%s makes this PC decline the task, unless a repeat would run the agent again', (code, why) => {
   const error = Object.assign(new Error('why'), { code });
-  expect(endingOf(error, 1)).toEqual({ type: 'refused', why: { code: why, said: 'why' } });
-  expect(endingOf(error, 1, false)).toEqual({
+  expect(errorToAttemptResult(error, 1)).toEqual({ type: 'refused', why: { code: why, said: 'why' } });
+  expect(errorToAttemptResult(error, 1, false)).toEqual({
     type: 'failed',
     final: false,
     reason: expect.stringMatching(/^why/),
@@ -22,7 +22,7 @@ test.each([
 
 test('trouble of this PC is never a failure of the task', () => {
   const why = { code: 'memory-full' } as const;
-  expect(endingOf(new PcTrouble(why, 'why'), 1, false)).toEqual({ type: 'refused', why });
+  expect(errorToAttemptResult(new HostFaultError(why, 'why'), 1, false)).toEqual({ type: 'refused', why });
 });
 
 test.each<[WorkspaceErrorCode, object]>([
@@ -31,7 +31,7 @@ test.each<[WorkspaceErrorCode, object]>([
   ['no-such-branch', { type: 'failed', final: true, reason: 'why' }],
   ['bad-result', { type: 'failed', final: false, reason: 'why' }],
 ])('the workspace error `%s` ends the task only if no other PC can succeed', (code, ending) => {
-  expect(endingOf(new WorkspaceError(code, 'why'), 1)).toMatchObject(ending);
+  expect(errorToAttemptResult(new WorkspaceError(code, 'why'), 1)).toMatchObject(ending);
 });
 
 test.each<[GitErrorCode, object]>([
@@ -46,8 +46,8 @@ test.each<[GitErrorCode, object]>([
   ['rejected', { type: 'failed', final: true }],
 ])('the git error `%s` makes this PC decline the task only if the attempt is not at fault', (code, ending) => {
   const error = new GitError(code, 'why', '', 1);
-  expect(endingOf(error, 1)).toMatchObject(ending);
-  expect(endingOf(error, 1, false)).toMatchObject({
+  expect(errorToAttemptResult(error, 1)).toMatchObject(ending);
+  expect(errorToAttemptResult(error, 1, false)).toMatchObject({
     type: 'failed',
     final: code === 'rejected',
     reason: expect.stringMatching(/^why/),
@@ -62,5 +62,5 @@ test.each<[ForgeErrorCode, object]>([
   ['network', { type: 'refused', why: { code: 'unreachable' } }],
   ['invalid', { type: 'failed', final: true }],
 ])('the GitHub error `%s` makes this PC decline the task only if the attempt is not at fault', (code, ending) => {
-  expect(endingOf(new ForgeError(code, 'what', 'fix', null), 1)).toMatchObject(ending);
+  expect(errorToAttemptResult(new ForgeError(code, 'what', 'fix', null), 1)).toMatchObject(ending);
 });

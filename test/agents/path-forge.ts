@@ -1,5 +1,5 @@
 import type { Forge, PullRequestDraft } from '../../src/agents/forge/forge.ts';
-import { tipIn } from '../../src/agents/forge/git-branches.ts';
+import { readLocalTip } from '../../src/agents/forge/git-branches.ts';
 import { GitError, git } from '../../src/git/git.ts';
 import type { ReviewReply } from '../../src/github/text/replies.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
@@ -28,17 +28,17 @@ export class PathForge implements Forge {
     return this.#path;
   }
 
-  async requireRights(): Promise<void> {}
+  async assertCanPublish(): Promise<void> {}
 
   async pullTemplate(): Promise<null> {
     return null;
   }
 
-  async picture(): Promise<null> {
+  async fetchImage(): Promise<null> {
     return null;
   }
 
-  async file(): Promise<null> {
+  async fetchAttachment(): Promise<null> {
     return null;
   }
 
@@ -49,7 +49,7 @@ export class PathForge implements Forge {
   async tip(branch: string) {
     this.#fail('tip');
     const commit = person(this.#path, 'for-each-ref', '--format=%(objectname)', `refs/heads/${branch}`);
-    return commit === '' ? null : tipIn(this.#path, commit);
+    return commit === '' ? null : readLocalTip(this.#path, commit);
   }
 
   async push({ gitDir, commit, branch, expectedTip }: Parameters<Forge['push']>[0]): ReturnType<Forge['push']> {

@@ -10,7 +10,7 @@ import type { Executor } from '../../src/agents/executors/executor.ts';
 import { noSpecialists } from '../../src/agents/specialists/specialist.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
-import { branchOf, type Task, type TaskBody } from '../../src/protocol/record.ts';
+import { resultBranchOf, type Task, type TaskBody } from '../../src/protocol/record.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
 import { waitFor } from '../support/wait.ts';
 import { PathForge } from './path-forge.ts';
@@ -172,7 +172,7 @@ class Pc {
 
   /** The output of git with these arguments, for the task's branch. */
   onBranch(task: Task, ...args: readonly string[]): string {
-    return person(this.origin, ...args, branchOf(task));
+    return person(this.origin, ...args, resultBranchOf(task));
   }
 
   /** The files of the task's branch. */
@@ -182,7 +182,7 @@ class Pc {
 
   /** A file of the task's branch. */
   fileOf(task: Task, path: string): string {
-    return person(this.origin, 'show', `${branchOf(task)}:${path}`);
+    return person(this.origin, 'show', `${resultBranchOf(task)}:${path}`);
   }
 
   /** The value of a trailer of the last commit on the task's branch; empty without it. */

@@ -148,7 +148,7 @@ export class CheckpointFolderFiles implements CheckpointFiles {
     mkdirSync(folder, { recursive: true });
   }
 
-  async keep(_task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
+  async store(_task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
     const content = readFileSync(file);
     const blob = createHash('sha256').update(content).digest('hex') as BlobId;
     renameSync(file, join(this.#folder, blob));
@@ -163,4 +163,4 @@ export class CheckpointFolderFiles implements CheckpointFiles {
 }
 
 /** Living processes whose environment has the mark. */
-export const alive = (mark: string): number => listProcesses(mark).filter(({ marked }) => marked).length;
+export const alive = (mark: string): number => listProcesses(mark).filter(({ isTagged }) => isTagged).length;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { harmless, harmlessLine } from '../../src/base/harmless.ts';
+import { sanitizeForForge, sanitizeLineForForge } from '../../src/base/harmless.ts';
 
 /** `|` stands for the invisible character. */
 const marked = (text: string): string => text.replaceAll('\u200B', '|');
@@ -16,8 +16,8 @@ test.each([
   ['Co-authored-by: Eve <e@x.org>\nsigned-off-by : Eve', 'Co-authored-by|: Eve <e@x.org>\nsigned-off-by| : Eve'],
   ['Mesh-Task: 1', 'Mesh-Task|: 1'],
 ])('%j no longer triggers anything on GitHub, and reads the same', (text, expected) => {
-  expect(marked(harmless(text))).toBe(expected);
-  expect(harmless(harmless(text))).toBe(harmless(text));
+  expect(marked(sanitizeForForge(text))).toBe(expected);
+  expect(sanitizeForForge(sanitizeForForge(text))).toBe(sanitizeForForge(text));
 });
 
 test.each([
@@ -28,10 +28,10 @@ test.each([
   'C# 7, issue 45',
   'Change-Id: I0123\nRelease-Notes: none',
 ])('%j is not changed', (text) => {
-  expect(harmless(text)).toBe(text);
+  expect(sanitizeForForge(text)).toBe(text);
 });
 
 test('a title loses its control characters and stays within its length limit', () => {
-  expect(marked(harmlessLine('thanks @\u001b[31msomeone\n[skip ci]', 100))).toBe('thanks @|someone [|skip ci]');
-  expect(harmlessLine('@a '.repeat(100), 250).length).toBeLessThanOrEqual(250);
+  expect(marked(sanitizeLineForForge('thanks @\u001b[31msomeone\n[skip ci]', 100))).toBe('thanks @|someone [|skip ci]');
+  expect(sanitizeLineForForge('@a '.repeat(100), 250).length).toBeLessThanOrEqual(250);
 });

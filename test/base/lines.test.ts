@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clip, LineSplitter, oneLine, printable } from '../../src/base/lines.ts';
+import { clip, LineSplitter, oneLine, stripControlCharacters } from '../../src/base/lines.ts';
 
 function split(...chunks: readonly (string | Buffer)[]): readonly string[] {
   const lines: string[] = [];
@@ -25,7 +25,7 @@ test('output without line breaks comes in pieces of bounded size', () => {
 });
 
 test('terminal control sequences are removed', () => {
-  expect(printable('\u001b[31mred\u001b[0m\ttab \u0007\u001b]0;title\u0007end')).toBe('red\ttab end');
+  expect(stripControlCharacters('\u001b[31mred\u001b[0m\ttab \u0007\u001b]0;title\u0007end')).toBe('red\ttab end');
   expect(oneLine(' a\n\tb\u001b[2J ', 100)).toBe('a b');
   expect(oneLine('x'.repeat(20), 10)).toBe(`${'x'.repeat(9)}…`);
 });

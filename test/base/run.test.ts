@@ -36,6 +36,6 @@ describe('a program', () => {
 
   test('that exceeds its time limit is killed with its child processes, even if they ignore SIGTERM', async () => {
     const stubborn = `trap '' TERM; (trap '' TERM; while :; do sleep 0.1; done) & while :; do sleep 0.1; done`;
-    expect(await shell(stubborn, { timeoutMs: 100 })).toMatchObject({ failed: true, isLate: true, exitCode: null });
+    expect(await shell(stubborn, { timeoutMs: 100 })).toMatchObject({ failed: true, timedOut: true, exitCode: null });
   });
 });

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { argumentsFor, environmentFor } from '../../src/agents/executors/claude-code/command.ts';
+import { buildClaudeArgs, buildClaudeEnv } from '../../src/agents/executors/claude-code/command.ts';
 import { claudeTools } from '../support/claude-tools.ts';
 import {
   badKey,
@@ -93,8 +93,8 @@ async function play(file: string, scene: Scene) {
   for (const folder of [cwd, configDir, tmp]) mkdirSync(folder);
   const api = await new MessagesApi(scene.script(cwd)).start();
   const start = { id: '11111111-2222-4333-8444-555555555555', isResumed: scene.resume ?? false, text: '' };
-  const args = argumentsFor(start, {
-    knows: () => true,
+  const args = buildClaudeArgs(start, {
+    supports: () => true,
     model: 'haiku',
     tools: scene.tools ?? null,
     disallowedTools: [],
@@ -106,7 +106,7 @@ async function play(file: string, scene: Scene) {
   });
   const login = scene.isPlan === true ? 'CLAUDE_CODE_OAUTH_TOKEN' : 'ANTHROPIC_API_KEY';
   const access = { env: { CLAUDE_CONFIG_DIR: configDir, ANTHROPIC_BASE_URL: api.url, [login]: 'a key' } };
-  const env = environmentFor({ tmp, access, retries: 1, limits: { idleMs: 60_000 } });
+  const env = buildClaudeEnv({ tmp, access, retries: 1, limits: { idleMs: 60_000 } });
   const child = spawn(file, args, { cwd, env: { ...env, HOME: root }, stdio: ['pipe', 'pipe', 'inherit'] });
   child.stdin.end('Please add b.txt.');
   const chunks: Buffer[] = [];

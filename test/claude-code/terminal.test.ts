@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
-import { readPersonal } from '../../src/agents/specialists/personal.ts';
+import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
 import { run } from '../../src/base/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
@@ -86,7 +86,7 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
       '.claude/skills/mine/SKILL.md': described('mine'),
       '.claude.json': JSON.stringify({ mcpServers }),
     });
-    const personal = await readPersonal(['skills', 'mcp:notes'], { HOME: home.path }, 'claude-code');
+    const personal = await readPersonalConfig(['skills', 'mcp:notes'], { HOME: home.path }, 'claude-code');
     const work = turn([uses('Skill', { skill: 'mine' }), uses('mcp__notes__look', {})]);
     await using api = await new MessagesApi(conversation([work, done])).start();
     await bench.run(realExecutor(api.url, login, path), { personal });

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { readCatalogue } from '../../src/agents/specialists/catalogue.ts';
-import { missingSpecialistNote } from '../../src/daemon/specialists.ts';
+import { missingSpecialistWarning } from '../../src/daemon/specialists.ts';
 import { specialistFile, writeFiles } from '../agents/specialists/files.ts';
 import { World } from './world.ts';
 
@@ -154,10 +154,10 @@ describe('a malformed specialist in the state folder', () => {
 it('specialties without a specialist are reported in one line', async () => {
   using world = new World();
   const catalogue = await readCatalogue(world.home);
-  expect(missingSpecialistNote(['backnd', 'backend', 'rust'], catalogue)).toMatch(
+  expect(missingSpecialistWarning(['backnd', 'backend', 'rust'], catalogue)).toMatch(
     /^none for backnd, rust \(did you mean backend\?\): /,
   );
-  expect(missingSpecialistNote(['backend', 'general'], catalogue)).toBeNull();
+  expect(missingSpecialistWarning(['backend', 'general'], catalogue)).toBeNull();
 });
 
 describe('peer doctor', () => {

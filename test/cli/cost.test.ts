@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { widthOf } from '../../src/base/console-text.ts';
 import { describeCosts } from '../../src/cli/cost/describe-costs.ts';
 import type { CostRow } from '../../src/facts/costs.ts';
-import { noExtras } from '../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../src/peer/control/app.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 import { World } from './world.ts';
@@ -66,7 +66,7 @@ it('a year is shown by month, and a narrow terminal is enough', () => {
 
 it('`peer cost` asks the peer for the days that are wanted, and refuses others', async () => {
   await using world = new World();
-  await world.serve(new FakeService(), { ...noExtras, costs: () => rows });
+  await world.serve(new FakeService(), { ...stubControlDeps, costs: () => rows });
   const costs = async (...args: readonly string[]): Promise<unknown> => {
     expect(await world.run(['cost', ...args, '--json'])).toBe(0);
     return JSON.parse(world.stdout.pop() ?? '');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { describeStatus } from '../../src/cli/output/describe-status.ts';
-import { limitText } from '../../src/facts/peer-text.ts';
+import { unavailableText } from '../../src/facts/peer-text.ts';
 import { statusJson } from '../../src/peer/control/json.ts';
 import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -39,8 +39,8 @@ describe('the status of a mesh', () => {
     );
     expect(describeStatus(statusJson(new FakeService()), 0)).not.toContain('from GitHub');
     const [alone] = statusJson(service).peers;
-    expect(alone && limitText(alone, 0)).toMatch(/^its GitHub token was rejected/);
-    expect(alone && limitText({ ...alone, running: 1 }, 0)).toBeNull();
+    expect(alone && unavailableText(alone, 0)).toMatch(/^its GitHub token was rejected/);
+    expect(alone && unavailableText({ ...alone, running: 1 }, 0)).toBeNull();
   });
 
   it('names the versions of the PCs if they differ, also of those that are off', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { localTime } from '../../src/base/console-text.ts';
+import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeWatches } from '../../src/cli/output/describe-watches.ts';
 import type { WatchJson } from '../../src/peer/control/watch-shapes.ts';
 import { alpha, beta } from '../peer/control/fake-service.ts';
@@ -40,7 +40,7 @@ test('the list of watches shows who polls, what was refused, and what is left of
     '',
     'refused acme/widgets#7 (comment, 30 s ago): eve may not write to acme/widgets',
     '',
-    `GitHub quota of this PC: 4990 of 5000 requests left until ${localTime(at)}`,
+    `GitHub quota of this PC: 4990 of 5000 requests left until ${formatLocalTime(at)}`,
   ]);
 });
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { localTime } from '../../src/base/console-text.ts';
+import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeGroups } from '../../src/cli/output/describe-groups.ts';
 import { describeStatus } from '../../src/cli/output/describe-status.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
@@ -109,7 +109,7 @@ describe('the work of a failed task', () => {
     return /^next +(.*)$/m.exec(text)?.[1]?.replaceAll(view.task.id.slice(0, 8), 'ID');
   };
   const until = wallMs(tomorrow.getTime());
-  const at = localTime(tomorrow.toISOString());
+  const at = formatLocalTime(tomorrow.toISOString());
 
   it('is shown with the PCs that keep it, until when, and what a retry does with it', () => {
     expect(workLine({ finished: true, until, peers })).toBe(
@@ -208,7 +208,7 @@ describe('costs', () => {
     expect(text).toContain('spent today (UTC): $2.25 in the mesh, $1.50 of $5.00 here');
     expect(text).toMatch(/^PC .* TODAY +SEEN$/m);
     expect(text).toMatch(/^alpha \(here\) .* command .* \$1\.50 +now$/m);
-    expect(text).toMatch(new RegExp(`^beta .* unavailable until ${localTime(5_000)} +- `, 'm'));
+    expect(text).toMatch(new RegExp(`^beta .* unavailable until ${formatLocalTime(5_000)} +- `, 'm'));
     expect(text).toContain('beta is unavailable: it is stopping');
   });
 
@@ -244,10 +244,10 @@ describe('costs', () => {
 
 it('times are shown on the reader’s clock, with the date if it is not today', () => {
   const at = new Date(2026, 10, 5, 14, 0);
-  expect(localTime(at.toISOString(), new Date(2026, 10, 5, 1, 0).getTime())).toBe('14:00');
-  expect(localTime(at.toISOString(), new Date(2026, 10, 4, 23, 0).getTime())).toBe('Nov 05 14:00');
-  expect(localTime(at.toISOString(), new Date(2027, 0, 1, 9, 0).getTime())).toBe('Nov 05 14:00');
-  expect(localTime(at.toISOString(), new Date(2027, 11, 1, 9, 0).getTime())).toBe('Nov 05 2026');
+  expect(formatLocalTime(at.toISOString(), new Date(2026, 10, 5, 1, 0).getTime())).toBe('14:00');
+  expect(formatLocalTime(at.toISOString(), new Date(2026, 10, 4, 23, 0).getTime())).toBe('Nov 05 14:00');
+  expect(formatLocalTime(at.toISOString(), new Date(2027, 0, 1, 9, 0).getTime())).toBe('Nov 05 14:00');
+  expect(formatLocalTime(at.toISOString(), new Date(2027, 11, 1, 9, 0).getTime())).toBe('Nov 05 2026');
 });
 
 describe('a task that was pruned', () => {
@@ -272,7 +272,7 @@ it('a pull request that no PC has seen for a while is not said to wait for a rev
     const state = { ...endedAs({ type: 'done', result }), endedAt: wallMs(endedAt) };
     return describeGroups([taskJson(makeView('Fix it', { state, pull }))], nameOf, now, null);
   };
-  const unknown = `PR #4 · state not known since ${localTime(longAgo)}`;
+  const unknown = `PR #4 · state not known since ${formatLocalTime(longAgo)}`;
   expect(shown(longAgo, null)).toContain(unknown);
   expect(shown(longAgo - 3_600_000, longAgo)).toContain(unknown);
   expect(shown(longAgo, now)).toMatch(/PR #4 · checks passed$/m);

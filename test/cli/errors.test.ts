@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RepositoryError } from '../../src/agents/intake/errors.ts';
-import { exitOf } from '../../src/cli/errors.ts';
+import { toExitReport } from '../../src/cli/errors.ts';
 import { GitError } from '../../src/git/git.ts';
 
 it.each([
@@ -17,5 +17,5 @@ it.each([
   ],
   [new Error('x is undefined'), 1, 'unexpected: x is undefined; run it again with LOG_LEVEL=debug for details'],
 ])('%s ends a command with %i', (error, exitCode, message) => {
-  expect(exitOf(error, 'submit')).toEqual({ exitCode, message });
+  expect(toExitReport(error, 'submit')).toEqual({ exitCode, message });
 });

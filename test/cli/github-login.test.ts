@@ -3,7 +3,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { gitHubRoutes } from '../../src/daemon/requests/github.ts';
 import { gitHubSettings } from '../../src/github/api/settings.ts';
-import { noExtras } from '../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { makeBareRepository } from '../support/repository.ts';
@@ -31,7 +31,7 @@ afterEach(async () => {
 
 const servePeer = async (env: Readonly<Record<string, string>>): Promise<void> => {
   const extend = gitHubRoutes({ GITHUB_API_URL: github.apiUrl, ...env });
-  await world.serve(service, { ...noExtras, extend });
+  await world.serve(service, { ...stubControlDeps, extend });
 };
 const run = (line: string, env = {}) => world.run(line.split(' '), { GITHUB_API_URL: github.apiUrl, ...env });
 const gitHubLine = (): string => world.stdout.join('\n').match(/^(?:ok|!|BAD) +GitHub +.*$/m)?.[0] ?? '';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogRequest } from '../../src/peer/service.ts';
-import type { LogPiece } from '../../src/protocol/agent.ts';
+import type { LogChunk } from '../../src/protocol/agent.ts';
 import { assign, cancel, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -19,7 +19,7 @@ class Logs extends FakeService {
   /** How many of the next answers get lost. */
   lost = 0;
 
-  override async log({ attempt, offset, task }: LogRequest): Promise<LogPiece | { readonly unavailable: string }> {
+  override async log({ attempt, offset, task }: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
     const number = attempt ?? this.views.get(task)?.state.attemptsStarted ?? 1;
     this.queries.push({ attempt: number, offset, task, limitBytes: 0 });
     const log = this.logs.get(number);

@@ -1,15 +1,21 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { ago, clipped, printable } from '../../src/base/console-text.ts';
-import { table } from '../../src/cli/output/table.ts';
-import { duration, executorList, folderWithin, money, specialties } from '../../src/cli/values.ts';
-import { type SubmitFlags, wantedBy } from '../../src/cli/wanted.ts';
-import { logLevel } from '../../src/daemon/log/log.ts';
-import { draftOf, ofPrompt } from '../../src/daemon/requests/draft.ts';
-import { type StartFlags, startOptions } from '../../src/daemon/start-options.ts';
+import { clipText, formatElapsed, sanitizeLine } from '../../src/base/console-text.ts';
+import { formatTable } from '../../src/cli/output/table.ts';
+import {
+  normalizeSubfolder,
+  parseDurationOption,
+  parseExecutorList,
+  parseSpecialties,
+  parseUsdOption,
+} from '../../src/cli/values.ts';
+import { parseSubmitFlags, type SubmitFlags } from '../../src/cli/wanted.ts';
+import { parseLogLevel } from '../../src/daemon/log/log.ts';
+import { buildDraft, contentFromPrompt } from '../../src/daemon/requests/draft.ts';
+import { resolveStartOptions, type StartFlags } from '../../src/daemon/start-options.ts';
 import type { Config } from '../../src/peer/home/config.ts';
 import { draftSchema } from '../../src/protocol/record.ts';
-import { usualTasks } from '../../src/sandbox/limits/limits.ts';
+import { defaultMaxTasks } from '../../src/sandbox/limits/limits.ts';
 import { makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
 
@@ -20,22 +26,22 @@ describe('the values of options', () => {
     ['1.5h', 5_400_000],
     ['168h', 604_800_000],
   ])('include durations such as %s', (text, ms) => {
-    expect(duration(text)).toBe(ms);
+    expect(parseDurationOption(text)).toBe(ms);
   });
 
   it('include one agent, or several in the order in which they are used', () => {
-    expect(executorList('auto')).toEqual(['auto']);
-    expect(executorList('claude-code, anthropic')).toEqual(['claude-code', 'anthropic']);
-    expect(() => executorList('claude-code,auto')).toThrow('expected one of claude-code, ');
-    expect(() => executorList('')).toThrow('expected one of auto, ');
+    expect(parseExecutorList('auto')).toEqual(['auto']);
+    expect(parseExecutorList('claude-code, anthropic')).toEqual(['claude-code', 'anthropic']);
+    expect(() => parseExecutorList('claude-code,auto')).toThrow('expected one of claude-code, ');
+    expect(() => parseExecutorList('')).toThrow('expected one of auto, ');
   });
 
   it('are normalized: specialties, amounts, folders and log levels', () => {
-    expect(specialties(' backend, testing,backend,')).toEqual(['backend', 'testing']);
-    expect(money('2.50')).toBe(2.5);
-    expect(folderWithin('./packages//web/')).toBe('packages/web');
-    expect(logLevel(undefined)).toBe('info');
-    expect(logLevel('DEBUG')).toBe('debug');
+    expect(parseSpecialties(' backend, testing,backend,')).toEqual(['backend', 'testing']);
+    expect(parseUsdOption('2.50')).toBe(2.5);
+    expect(normalizeSubfolder('./packages//web/')).toBe('packages/web');
+    expect(parseLogLevel(undefined)).toBe('info');
+    expect(parseLogLevel('DEBUG')).toBe('debug');
   });
 });
 
@@ -43,7 +49,7 @@ const flags: StartFlags = { mdns: true, keepAwake: true, notify: true, logFormat
 
 describe('the options of a peer', () => {
   it('have defaults', () => {
-    expect(startOptions(flags, {})).toEqual({
+    expect(resolveStartOptions(flags, {})).toEqual({
       name: expect.any(String),
       specialties: ['general'],
       capacity: 1,
@@ -63,7 +69,7 @@ describe('the options of a peer', () => {
       allowHosts: [],
       allowPaths: [],
       passEnv: [],
-      limits: { tasks: usualTasks, memoryBytes: null },
+      limits: { tasks: defaultMaxTasks, memoryBytes: null },
       keptFreeBytes: 0,
       listen: null,
       peers: [],
@@ -105,7 +111,7 @@ describe('the options of a peer', () => {
     const steps = { setup: { 'acme/widgets': 'make' }, lend: { 'acme/widgets': { '.env': '~/env' } } };
     const reviewed = { verify: verify.commands, maxFixes: 0, review: 'codex' } as const;
     const agentLimits = { memoryGiB: 0.5, processes: 200, freeDiskGiB: 2 };
-    expect(startOptions(flags, { ...asConfig, ...reviewed, ...steps, agentLimits })).toEqual({
+    expect(resolveStartOptions(flags, { ...asConfig, ...reviewed, ...steps, agentLimits })).toEqual({
       ...same,
       limits: { tasks: 200, memoryBytes: 2 ** 29 },
       keptFreeBytes: 2 ** 31,
@@ -122,8 +128,8 @@ describe('the options of a peer', () => {
       webhook: { host: '127.0.0.1', port: 8081 },
       logFormat: 'text',
     });
-    expect(startOptions({ ...flags, http: null }, asConfig).http).toBeNull();
-    expect(startOptions(flags, { desktopNotifications: false }).notify).toEqual({ desktop: false, own: null });
+    expect(resolveStartOptions({ ...flags, http: null }, asConfig).http).toBeNull();
+    expect(resolveStartOptions(flags, { desktopNotifications: false }).notify).toEqual({ desktop: false, own: null });
     const given = {
       name: 'given',
       capacity: 0,
@@ -135,7 +141,7 @@ describe('the options of a peer', () => {
       notify: false,
       logFormat: 'json',
     } as const;
-    expect(startOptions(given, asConfig)).toMatchObject({
+    expect(resolveStartOptions(given, asConfig)).toMatchObject({
       name: 'given',
       capacity: 0,
       budgets: { dailyUsd: 1.5, meshDailyUsd: 20 },
@@ -152,25 +158,30 @@ describe('the options of a peer', () => {
 describe('a command together with another executor', () => {
   it('is rejected', () => {
     const trouble = /^--command needs the command executor, but (?:you ask|config\.json asks) for anthropic: omit/;
-    expect(() => startOptions({ ...flags, command: 'agent', executor: ['anthropic'] }, {})).toThrow(trouble);
-    expect(() => startOptions({ ...flags, command: 'agent' }, { executor: 'anthropic' })).toThrow(trouble);
+    expect(() => resolveStartOptions({ ...flags, command: 'agent', executor: ['anthropic'] }, {})).toThrow(trouble);
+    expect(() => resolveStartOptions({ ...flags, command: 'agent' }, { executor: 'anthropic' })).toThrow(trouble);
   });
 
   it('is accepted if the command is only the default in config.json', () => {
     const config = { executor: 'command', command: 'agent' } as const;
-    expect(startOptions({ ...flags, executor: ['anthropic'] }, config)).toMatchObject({ executors: ['anthropic'] });
-    expect(startOptions({ ...flags, command: 'agent' }, {})).toMatchObject({ executors: ['auto'], command: 'agent' });
+    expect(resolveStartOptions({ ...flags, executor: ['anthropic'] }, config)).toMatchObject({
+      executors: ['anthropic'],
+    });
+    expect(resolveStartOptions({ ...flags, command: 'agent' }, {})).toMatchObject({
+      executors: ['auto'],
+      command: 'agent',
+    });
     const several = { executors: ['anthropic' as const, 'command' as const] };
-    expect(startOptions({ ...flags, command: 'agent' }, several)).toMatchObject(several);
+    expect(resolveStartOptions({ ...flags, command: 'agent' }, several)).toMatchObject(several);
   });
 });
 
 async function draft(world: World, given: Partial<SubmitFlags>) {
   const context = world.context();
   const flags: SubmitFlags = { priority: 'normal', ...given };
-  const [wanted] = await wantedBy(context, flags);
+  const [wanted] = await parseSubmitFlags(context, flags);
   if (wanted?.type !== 'prompt') throw new Error('expected a prompt');
-  return draftOf({ ...context, note: () => {} }, flags, ofPrompt(wanted));
+  return buildDraft({ ...context, note: () => {} }, flags, contentFromPrompt(wanted));
 }
 
 describe('a draft', () => {
@@ -245,7 +256,7 @@ it('--model is part of the task', async () => {
 describe('output', () => {
   it('aligns columns and has no trailing spaces', () => {
     expect(
-      table(
+      formatTable(
         ['A', 'BB', ''],
         [
           ['long one', 'x', 'tail'],
@@ -256,11 +267,11 @@ describe('output', () => {
   });
 
   it('contains no control sequences from texts of other people', () => {
-    expect(printable('a\u001b]0;title\u0007b\u001b[2Jc\nd\u202ee\tf')).toBe('abc d e\tf');
+    expect(sanitizeLine('a\u001b]0;title\u0007b\u001b[2Jc\nd\u202ee\tf')).toBe('abc d e\tf');
   });
 
   it('has durations in readable units, and shortened texts', () => {
-    expect([4_000, 180_000, 3 * 3_600_000, 50 * 3_600_000].map(ago)).toEqual(['4 s', '3 min', '3 h', '2 d']);
-    expect(clipped('12345', 4)).toBe('123…');
+    expect([4_000, 180_000, 3 * 3_600_000, 50 * 3_600_000].map(formatElapsed)).toEqual(['4 s', '3 min', '3 h', '2 d']);
+    expect(clipText('12345', 4)).toBe('123…');
   });
 });

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { wantedPrompt } from '../../src/daemon/requests/draft.ts';
+import { createPromptRequest } from '../../src/daemon/requests/draft.ts';
 import type { Advert } from '../../src/protocol/mesh/hello.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import { cancel, initialState } from '../../src/protocol/state.ts';
@@ -58,13 +58,13 @@ it('an empty argument, as an unset variable in a script gives, is an error', asy
 });
 
 it('outside of a repository, the error says where to go', async () => {
-  const wanted = wantedPrompt(world.context(), 'x', { priority: 'normal' });
+  const wanted = createPromptRequest(world.context(), 'x', { priority: 'normal' });
   await expect(wanted).rejects.toThrow(/^a prompt needs a repository: go to your clone, or add --repo OWNER\/NAME$/);
 });
 
 it('for a repository without a remote, the error suggests `--repo .`', async () => {
   git(world.folder, 'init', '--quiet');
-  const wanted = wantedPrompt(world.context(), 'x', { priority: 'normal' });
+  const wanted = createPromptRequest(world.context(), 'x', { priority: 'normal' });
   await expect(wanted).rejects.toThrow(/^this repository has no remote named origin: add --repo \. to use/);
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { follow, textOf } from '../../src/cli/update/everywhere.ts';
+import { followRollout, formatRolloutResult } from '../../src/cli/update/everywhere.ts';
 import type { RolloutJson } from '../../src/daemon/program/routes.ts';
 
 type State = RolloutJson['pcs'][number]['state'];
@@ -18,7 +18,7 @@ it.each([
   const first = rollout('updating', 'waiting');
   const timing = { everyMs: 1, stalledMs: 20, reconnectMs: 1 };
   expect(
-    await follow(
+    await followRollout(
       first,
       async () => answer,
       () => {},
@@ -28,7 +28,7 @@ it.each([
 });
 
 it('`peer update --all` names each PC with its state', () => {
-  expect(textOf(rollout('updated', null), { version: '9.0.0', hash: '' }).split('\n')).toEqual([
+  expect(formatRolloutResult(rollout('updated', null), { version: '9.0.0', hash: '' }).split('\n')).toEqual([
     '1 PC updated to version 9.0.0',
     '  desk: updated',
     '  office: takes no updates from other PCs; update it there',

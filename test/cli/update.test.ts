@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { tarballOf } from '../../src/cli/update/source.ts';
+import { resolveTarball } from '../../src/cli/update/source.ts';
 import { CliRun, cleanEnv } from '../support/cli.ts';
 import { listenLocally } from '../support/git-server.ts';
 import { standIn } from '../support/stand-in.ts';
@@ -22,7 +22,7 @@ async function get(source: string, answer: Answer): Promise<Buffer> {
   using world = new World();
   await using server = await listenLocally(answer);
   const context = world.context(cleanEnv({ HOME: world.folder, npm_config_registry: server.origin }));
-  return readFileSync(await tarballOf(context, source, mkdtempSync(join(folder, 'got-'))));
+  return readFileSync(await resolveTarball(context, source, mkdtempSync(join(folder, 'got-'))));
 }
 
 /** A registry with one package, in its versions 1.0.0 and 1.1.0. */

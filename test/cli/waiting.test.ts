@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { localTime } from '../../src/base/console-text.ts';
+import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
-import { problemOf } from '../../src/cli/run.ts';
+import { findBlockingCause } from '../../src/cli/run.ts';
 import { decline, groupDeclines } from '../../src/election/placement.ts';
 import type { TaskJson } from '../../src/facts/task-json.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
@@ -67,7 +67,7 @@ it('the reasons of 200 PCs are grouped in one line, with times on the reader’s
   });
   const stalled = { type: 'declined', declined: groupDeclines(decliners) } as const;
   expect(lineOf(makeView('t', { stalled }))).toBe(
-    `50 PCs are busy; 50 PCs have reached a usage limit (next try at ${localTime(until)}); ` +
+    `50 PCs are busy; 50 PCs have reached a usage limit (next try at ${formatLocalTime(until)}); ` +
       '50 PCs do not offer rust; 50 PCs do not offer rust or backend',
   );
 });
@@ -88,8 +88,8 @@ it.each<[Cause, boolean]>([
   [{ code: 'no-ssh' }, false],
 ])('`peer run` waits only for problems that end by themselves: %j', (why, waits) => {
   const busy = { code: 'busy', running: 1, capacity: 1 } as const;
-  expect(problemOf(waitingFor(why), null)).toBe(waits ? null : why);
-  expect(problemOf(waitingFor(busy), why)).toBe(waits ? null : why);
+  expect(findBlockingCause(waitingFor(why), null)).toBe(waits ? null : why);
+  expect(findBlockingCause(waitingFor(busy), why)).toBe(waits ? null : why);
 });
 
 it.each([
@@ -101,5 +101,5 @@ it.each([
   const [startedAt, endedAt] = [0, seconds * 1_000].map((at) => new Date(at).toISOString());
   const [attempt] = taskJson(makeView('t', { state: endedAs({ type: 'lapsed', reason: 'x' }) })).attempts;
   const attempts = [{ ...attempt, startedAt, endedAt, costUsd }] as TaskJson['attempts'];
-  expect(problemOf(waitingFor(why, attempts), null)).toBe(waits ? null : why);
+  expect(findBlockingCause(waitingFor(why, attempts), null)).toBe(waits ? null : why);
 });

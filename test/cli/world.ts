@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Context } from '../../src/cli/context.ts';
 import { run } from '../../src/cli/main.ts';
-import type { Extras } from '../../src/peer/control/app.ts';
+import type { ControlAppDeps } from '../../src/peer/control/app.ts';
 import { type ControlServer, serveControl } from '../../src/peer/control/server.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import type { PeerService } from '../../src/peer/service.ts';
@@ -54,7 +54,7 @@ export class World implements Disposable {
   }
 
   /** From now on, a peer runs on this PC, and answers as `service` says. It ends with this world. */
-  async serve(service: PeerService, extras?: Extras): Promise<void> {
+  async serve(service: PeerService, extras?: ControlAppDeps): Promise<void> {
     await this.stopPeer();
     mkdirSync(this.home, { recursive: true });
     this.#peer = await serveControl(service, socketPath({ folder: this.home }), () => {}, extras);

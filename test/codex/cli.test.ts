@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync 
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, inject, test, vi } from 'vitest';
-import { planAccount } from '../../src/agents/executors/codex/account.ts';
+import { readChatGptAccount } from '../../src/agents/executors/codex/account.ts';
 import { codexSettings } from '../../src/agents/executors/codex/settings.ts';
 import type { Lookup } from '../../src/sandbox/network/dial.ts';
 import { killAll, useBench } from '../contracts/executor.ts';
@@ -85,7 +85,7 @@ describe.each(versions)('Codex %s', (version) => {
       const { own } = codexSettings(environment);
       const program = inject('codexPaths')[version] ?? '';
       // Newer versions ask OpenAI first, which is out of reach here.
-      expect([null, 'ann@example.com']).toContain(await planAccount(program, own));
+      expect([null, 'ann@example.com']).toContain(await readChatGptAccount(program, own));
     });
 
     test.skipIf(reason !== null)('hides the login from its shell, and calls no other address', async () => {

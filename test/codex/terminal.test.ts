@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readPersonal } from '../../src/agents/specialists/personal.ts';
+import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
 import { run } from '../../src/base/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
@@ -32,7 +32,7 @@ test.each(versions)(
       '.codex/skills/mine/SKILL.md': described('mine'),
       '.codex/config.toml': server('notes') + server('mail'),
     });
-    const personal = await readPersonal(['skills', 'mcp:notes'], { HOME: home.path }, 'codex');
+    const personal = await readPersonalConfig(['skills', 'mcp:notes'], { HOME: home.path }, 'codex');
     await using api = await responsesApi.start(conversation([turn([says('all done')])]));
     const codex = realCodex(version, { key: keyOf('a key'), baseUrl: api.url });
     expect(await bench.run(codex, { personal, confine: async (command) => command })).toMatchObject({

@@ -7,11 +7,11 @@ import type {
   ExecutorContext,
   ExecutorEvent,
   ExecutorOutcome,
+  NoteChannel,
   RunLimits,
-  Words,
 } from '../../src/agents/executors/executor.ts';
-import { plainSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
-import type { Source } from '../../src/protocol/record.ts';
+import { defaultSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
+import type { TaskSource } from '../../src/protocol/record.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
 import { inVirtualTime } from '../support/virtual-time.ts';
@@ -60,8 +60,8 @@ export interface Changes {
   readonly specialist?: Partial<Specialist>;
   readonly confine?: ExecutorContext['confine'];
   readonly cwd?: string;
-  readonly source?: Source;
-  readonly words?: Words;
+  readonly source?: TaskSource;
+  readonly words?: NoteChannel;
   readonly personal?: ExecutorContext['personal'];
 }
 
@@ -91,21 +91,21 @@ export function useBench(): Bench {
     words,
     personal,
   }: Changes): ExecutorContext => ({
-    ...(words && { words }),
+    ...(words && { noteChannel: words }),
     ...(personal && { personal }),
     task: taskFor('/r', source && { source }),
     attempt: 1,
-    specialist: { ...plainSpecialist, ...specialist },
+    specialist: { ...defaultSpecialist, ...specialist },
     prompt: prompt ?? 'Please add b.txt.',
     followUp: followUp ?? null,
     limits: { wallMs: 3_600_000, idleMs: 600_000, turns: 50, costUsd: null, ...limits },
     confine: confine ?? (async (command) => command),
     isConfined: confine !== undefined,
     cwd: cwd ?? path('clone'),
-    seenCwd: cwd ?? path('clone'),
+    sandboxCwd: cwd ?? path('clone'),
     folder: path('agent'),
     sessionDir: path('session'),
-    mark,
+    processTag: mark,
     signal: abort.signal,
   });
   return {
@@ -134,9 +134,9 @@ export function useBench(): Bench {
 
 /** Like `kill -9` for every process that carries the mark. */
 export function killAll(mark: string): void {
-  for (const { pid, marked } of listProcesses(mark)) {
+  for (const { pid, isTagged } of listProcesses(mark)) {
     try {
-      if (marked) process.kill(pid, 'SIGKILL');
+      if (isTagged) process.kill(pid, 'SIGKILL');
     } catch {
       // It has already ended, together with another one.
     }

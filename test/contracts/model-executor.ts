@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Executor, Words } from '../../src/agents/executors/executor.ts';
+import type { Executor, NoteChannel } from '../../src/agents/executors/executor.ts';
 import { alive } from '../agents/support.ts';
 import { blocksOf } from '../support/messages-api/call.ts';
 import {
@@ -321,16 +321,16 @@ const words = 'Take the left one.';
 const readMs = 1_000;
 
 /** Somebody who says something as soon as they can. The agent goes on a moment later. */
-function saying(canSpeak: () => boolean, goOn: () => void): { readonly words: Words; readonly heard: string[] } {
+function saying(canSpeak: () => boolean, goOn: () => void): { readonly words: NoteChannel; readonly heard: string[] } {
   const heard: string[] = [];
-  const listen: Words['listen'] = (tell) => {
+  const listen: NoteChannel['subscribe'] = (tell) => {
     void waitFor('the time to speak', canSpeak).then(() => {
       tell({ key: 'one', text: words });
       setTimeout(goOn, readMs);
     });
     return () => {};
   };
-  return { words: { listen, heard: (key) => heard.push(key) }, heard };
+  return { words: { subscribe: listen, acknowledge: (key) => heard.push(key) }, heard };
 }
 
 async function interruptAndGoOn({ bench, executor }: World): Promise<void> {

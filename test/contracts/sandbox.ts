@@ -5,13 +5,13 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { openInputPipe } from '../../src/sandbox/processes/input-pipe.ts';
 import { type SupervisedCommand, supervise } from '../../src/sandbox/processes/supervised.ts';
-import type { Needs, Sandbox, Sandboxes } from '../../src/sandbox/sandbox.ts';
+import type { Sandbox, SandboxFactory, SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { alive, useFolder } from '../agents/support.ts';
 import { placesIn } from '../sandbox/support.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** What every sandbox must hide, and what must work in it. */
-export function sandboxContract(open: (peerHome: string) => Promise<Sandboxes>): void {
+export function sandboxContract(open: (peerHome: string) => Promise<SandboxFactory>): void {
   const folder = useFolder();
   const server = createServer((_, answer) => answer.end('served\n'));
   let [home, peerHome, mark, host] = ['', '', '', ''];
@@ -41,7 +41,7 @@ export function sandboxContract(open: (peerHome: string) => Promise<Sandboxes>):
     return path;
   }
 
-  async function start(script: string, needs: Partial<Needs> = {}, more: Partial<SupervisedCommand> = {}) {
+  async function start(script: string, needs: Partial<SandboxNeeds> = {}, more: Partial<SupervisedCommand> = {}) {
     const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, HOME: home, ...more.env };
     const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, mark, stdin: '/dev/null' };
     const all = { readable: [], writable: [], hosts: [], ...needs };

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { DurableRecord, Stored } from '../../src/peer/core/step/stored.ts';
+import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
 import { taskKey } from '../../src/peer/store/format.ts';
 import type { Store } from '../../src/peer/store/store.ts';
 import { originId } from '../../src/protocol/generation.ts';
@@ -33,13 +33,13 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
     let world: StoreWorld;
     let opened: Store[];
 
-    const open = async (): Promise<{ store: Store; stored: Stored; incarnation: number }> => {
+    const open = async (): Promise<{ store: Store; stored: StoredState; incarnation: number }> => {
       const store = world.store();
       const { stored } = await store.open();
       opened.push(store);
       return { store, stored, incarnation: await store.begin([]) };
     };
-    const reopened = async (store: Store): Promise<Stored> => {
+    const reopened = async (store: Store): Promise<StoredState> => {
       await store.close();
       return (await open()).stored;
     };
@@ -80,7 +80,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
         quotas: [{ executor: 'claude-code', quota: someQuota }],
         tombstones: [someTombstone('b')],
         watches: [someWatch],
-      } satisfies Stored);
+      } satisfies StoredState);
     });
 
     test('removes a day when its spending becomes 0, and a usage limit when it has ended', async () => {

@@ -1,7 +1,7 @@
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { commandTrouble } from '../../src/daemon/command-program.ts';
+import { findCommandProblem } from '../../src/daemon/command-program.ts';
 import { World } from '../cli/world.ts';
 import { git } from '../support/repository.ts';
 
@@ -16,7 +16,8 @@ beforeEach(() => {
 });
 afterEach(() => world[Symbol.dispose]());
 
-const trouble = (command: string) => commandTrouble({ command: command.replace('HERE', world.folder) }, world.folder);
+const trouble = (command: string) =>
+  findCommandProblem({ command: command.replace('HERE', world.folder) }, world.folder);
 
 describe('a command', () => {
   it.each([
@@ -80,13 +81,13 @@ describe('a script of the repository in the current folder', () => {
     expect(await trouble('./scripts/agent.sh --fast')).toBeNull();
     expect(await trouble('scripts/agent.sh')).toBeNull();
     expect(await trouble('./agent.sh')).toMatch(notHere);
-    expect(await commandTrouble({ command: './agent.sh' }, scripts)).toMatch(notHere);
+    expect(await findCommandProblem({ command: './agent.sh' }, scripts)).toMatch(notHere);
   });
 });
 
 it('a command is not checked if another executor is requested', async () => {
-  expect(await commandTrouble({ executors: ['anthropic'], command: 'no-such-program' }, world.folder)).toBeNull();
-  expect(await commandTrouble({}, world.folder)).toBeNull();
+  expect(await findCommandProblem({ executors: ['anthropic'], command: 'no-such-program' }, world.folder)).toBeNull();
+  expect(await findCommandProblem({}, world.folder)).toBeNull();
 });
 
 it('`peer doctor` reports a missing program that config.json names', async () => {

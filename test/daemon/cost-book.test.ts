@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { openCostBook } from '../../src/daemon/cost-book.ts';
+import { openCostLedger } from '../../src/daemon/cost-book.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
@@ -37,7 +37,7 @@ function prune(service: FakeService, view: TaskView): void {
 }
 
 const bookOf = (service: FakeService, day: number) =>
-  openCostBook(service, { path: join(folder, 'costs'), log: () => {}, now: () => start + day * dayMs });
+  openCostLedger(service, { path: join(folder, 'costs'), log: () => {}, now: () => start + day * dayMs });
 
 /** What `peer cost` adds up on this day. The PC is then switched off. */
 async function totalOn(day: number, service: FakeService): Promise<number> {

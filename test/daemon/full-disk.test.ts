@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { outlastFullDisk } from '../../src/daemon/program/full-disk.ts';
+import { waitForDiskSpace } from '../../src/daemon/program/full-disk.ts';
 import { StoreError } from '../../src/peer/store/store.ts';
 
 const unwritable = (refusal: string | null): StoreError =>
@@ -11,7 +11,7 @@ function disk(...room: readonly boolean[]) {
   const said: string[] = [];
   const context = { env: { PEER_HOME: '/home/ann/.issue-mesh' }, err: (text: string) => void said.push(text) };
   const outlast = (error: unknown) =>
-    outlastFullDisk(error, context, { hasRoom: async () => left.shift() ?? false, everyMs: 1 });
+    waitForDiskSpace(error, context, { hasFreeSpace: async () => left.shift() ?? false, intervalMs: 1 });
   return { outlast, said, left };
 }
 

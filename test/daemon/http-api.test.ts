@@ -2,7 +2,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import os, { type NetworkInterfaceInfo } from 'node:os';
 import { Hono } from 'hono';
 import { afterEach, expect, it, vi } from 'vitest';
-import { pageLinks } from '../../src/daemon/http-api.ts';
+import { pageLinkRoutes } from '../../src/daemon/http-api.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -16,8 +16,13 @@ async function linkWith(addresses: Readonly<Record<string, string>>): Promise<un
   vi.spyOn(os, 'networkInterfaces').mockReturnValue(all as NodeJS.Dict<NetworkInterfaceInfo[]>);
   syncBuiltinESMExports();
   const app = new Hono();
-  const http = { url: 'http://0.0.0.0:8080', signInPath: () => '/?code=x', serve: () => {}, close: async () => {} };
-  pageLinks(http)(app);
+  const http = {
+    url: 'http://0.0.0.0:8080',
+    createSignInPath: () => '/?code=x',
+    serve: () => {},
+    close: async () => {},
+  };
+  pageLinkRoutes(http)(app);
   return (await app.request('/api/page-link', { method: 'POST' })).json();
 }
 

@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { limitLog, mostLogBytes, putAside } from '../../src/daemon/log/limit-log.ts';
-import { outlet } from '../../src/daemon/log/outlet.ts';
+import { maxLogBytes, rotateIfTooLarge, startLogRotation } from '../../src/daemon/log/limit-log.ts';
+import { stderrWriter } from '../../src/daemon/log/outlet.ts';
 
 let folder = '';
 let log = '';
@@ -36,7 +36,7 @@ it('the log of a peer in the background never takes more than two full files', (
     const bytes = readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
     // A file is full once it is larger than the limit, which is noticed after the line.
     expect(bytes).toBeLessThanOrEqual(2 * (most + line.length));
-    putAside(log, fd, most);
+    rotateIfTooLarge(log, fd, most);
   }
   writeSync(fd, 'now');
   expect(readFileSync(log, 'utf8')).toMatch(/^day 9 .*day 9 now$/);
@@ -46,19 +46,19 @@ it('the log of a peer in the background never takes more than two full files', (
 it('another file is left alone', () => {
   const other = join(folder, 'other');
   appendFileSync(other, 'x'.repeat(1_000));
-  putAside(other, fd, 500);
+  rotateIfTooLarge(other, fd, 500);
   expect(readFileSync(other, 'utf8')).toHaveLength(1_000);
-  putAside(join(folder, 'none'), fd, 500);
+  rotateIfTooLarge(join(folder, 'none'), fd, 500);
 });
 
 it('the log that launchd keeps of the service is cut too', () => {
-  ftruncateSync(fd, mostLogBytes + 1);
-  const written = vi.spyOn(outlet(), 'fd', 'get').mockReturnValue(fd);
+  ftruncateSync(fd, maxLogBytes + 1);
+  const written = vi.spyOn(stderrWriter(), 'fd', 'get').mockReturnValue(fd);
   vi.useFakeTimers();
-  const end = limitLog(join(folder, 'unused.log'), log);
+  const end = startLogRotation(join(folder, 'unused.log'), log);
   vi.advanceTimersToNextTimer();
   end();
   vi.useRealTimers();
   written.mockRestore();
-  expect([statSync(log).size, statSync(`${log}.1`).size]).toEqual([0, mostLogBytes + 1]);
+  expect([statSync(log).size, statSync(`${log}.1`).size]).toEqual([0, maxLogBytes + 1]);
 });

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
 import { createLog } from '../../src/daemon/log/log.ts';
-import { logLine } from '../../src/daemon/log/log-line.ts';
+import { formatLogLine } from '../../src/daemon/log/log-line.ts';
 
 const task = `3f9a01c2${'0'.repeat(56)}`;
 const peer = `12D3KooW${'a'.repeat(36)}hCyGazx9`;
@@ -57,7 +57,7 @@ it.each<[string, string, object]>([
   ],
   ['3f9a01c2 ended: one two', 'story', { task, story: { event: 'ended', detail: 'one\ntwo\u001b[2J' } }],
 ])('an event is logged as: %s', (line, event, facts) => {
-  expect(logLine(event, { ...facts })).toBe(line);
+  expect(formatLogLine(event, { ...facts })).toBe(line);
 });
 
 it('a log that is no terminal is read days later, so its lines have a date', () => {

@@ -1,6 +1,6 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { openSelf } from '../../src/daemon/open-self.ts';
+import { openPeerState } from '../../src/daemon/open-self.ts';
 import { openHome } from '../../src/peer/home/home.ts';
 import { loadIdentity, removeIdentity } from '../../src/peer/home/identity.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
@@ -16,7 +16,7 @@ describe('a peer that starts', () => {
     const said: string[] = [];
     const log = (level: string, event: string, { reason }: Readonly<Record<string, unknown>>): void =>
       void said.push(`${level} ${event}: ${reason}`);
-    const { identity, store, restored } = await openSelf(temporary.home, log);
+    const { identity, store, restored } = await openPeerState(temporary.home, log);
     await store.write(everyKind(taskOf('a')).filter(({ kind }) => kind === 'register'));
     await store.close();
     return { peer: identity.peer, votes: restored.stored.registers.length, said };

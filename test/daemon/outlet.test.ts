@@ -3,7 +3,7 @@ import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Outlet } from '../../src/daemon/log/outlet.ts';
+import { StderrWriter } from '../../src/daemon/log/outlet.ts';
 import { waitFor } from '../support/wait.ts';
 
 let folder = '';
@@ -32,9 +32,9 @@ function readAll(): string {
 }
 
 it('a slow reader does not block the program, and gets every line', async () => {
-  const outlet = new Outlet(writer);
+  const outlet = new StderrWriter(writer);
   const lines = Array.from({ length: 20_000 }, (_, index) => `line ${index}`);
-  for (const line of lines) outlet.line(line);
+  for (const line of lines) outlet.writeLine(line);
   let read = '';
   await waitFor('the last line', () => {
     read += readAll();
@@ -45,7 +45,7 @@ it('a slow reader does not block the program, and gets every line', async () => 
 });
 
 it('output is dropped without an error once the reader is gone', () => {
-  const outlet = new Outlet(writer);
+  const outlet = new StderrWriter(writer);
   closeSync(reader);
-  expect(() => outlet.line('lost')).not.toThrow();
+  expect(() => outlet.writeLine('lost')).not.toThrow();
 });

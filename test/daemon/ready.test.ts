@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { ChosenAgent, ChosenAgents } from '../../src/agents/executors/choose.ts';
-import { type Overview, overviewText, readyText } from '../../src/daemon/ready.ts';
+import { overviewText, readyText, type StartupOverview } from '../../src/daemon/ready.ts';
 import { ForgeError } from '../../src/github/api/errors.ts';
 
 const about = 'Claude Code 2.1.356, with ANTHROPIC_API_KEY';
 const claude = { executor: { name: 'claude-code' }, about, why: 'chosen automatically' } as ChosenAgent;
 const agents: ChosenAgents = { agents: [claude], missing: [] };
-const none: Overview['agents'] = {
+const none: StartupOverview['agents'] = {
   reason: 'no agent to run',
   fixes: ['give `peer start` a --command CMD', 'install Claude Code', 'set ANTHROPIC_API_KEY'],
   isRefusal: false,
@@ -50,7 +50,8 @@ it('the next command works without a login to GitHub', () => {
 });
 
 it('a later start prints only the agent and the login, or why GitHub cannot be used', () => {
-  const text = (github: Overview['github']): string => overviewText({ agents, github, api: null, first: null }, null);
+  const text = (github: StartupOverview['github']): string =>
+    overviewText({ agents, github, api: null, first: null }, null);
   expect(text(valid)).toBe(
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY\n  GitHub    logged in as octocat',
   );

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { Context } from '../../src/cli/context.ts';
-import { reportProgress } from '../../src/daemon/report-progress.ts';
+import { startProgressReporter } from '../../src/daemon/report-progress.ts';
 import { openFailures } from '../../src/facts/follow-ups.ts';
 import { IssueClient } from '../../src/github/api/issue-client.ts';
 import { progressMarker } from '../../src/github/report/marker.ts';
@@ -38,7 +38,7 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     },
   );
   const peer = new WatchingPeer(view);
-  const stop = reportProgress({ env: setup.env() } as Context, peer, () => wallMs(0));
+  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0));
   const texts = (): readonly string[] => setup.github.comments(7).map(({ body }) => body);
   /** A second passes at each look. */
   const says = (text: string) => (): boolean | undefined => {
@@ -113,7 +113,7 @@ test('the comment says what failed on the open pull request, until somebody has 
   );
   const peer = new WatchingPeer(opener, conflict);
   peer.isOurs = true;
-  const stop = reportProgress({ env: setup.env() } as Context, peer, () => wallMs(0));
+  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0));
   const text = (): string => setup.github.comments(7)[0]?.body ?? '';
   try {
     peer.emit({ type: 'watches' });

@@ -6,6 +6,6 @@ it('what a busy time has left in memory is collected', async () => {
   const garbage = new WeakRef({});
   // A weak reference keeps its target until the end of the turn.
   await setImmediate();
-  await releaseMemory({ shrink: () => Promise.resolve() });
+  await releaseMemory({ compact: () => Promise.resolve() });
   expect(garbage.deref()).toBeUndefined();
 });

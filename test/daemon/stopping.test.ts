@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { onSignals, stopper } from '../../src/daemon/stopping.ts';
+import { createShutdown, handleSignals } from '../../src/daemon/stopping.ts';
 import { World } from '../cli/world.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 
@@ -14,7 +14,7 @@ it.each([
   const stopped = vi.fn(() => handedOver.promise);
   service.stop = stopped;
   const ended = Promise.withResolvers<boolean>();
-  const { stop } = stopper(service, ended, () => {});
+  const { stop } = createShutdown(service, ended, () => {});
   for (const again of requests) stop(again);
   handedOver.resolve();
   expect(await ended.promise).toBe(startsAgain);
@@ -28,7 +28,7 @@ it.each([
   const service = new FakeService();
   service.stop = vi.fn(async () => {});
   const ended = Promise.withResolvers<boolean>();
-  const { stop, fail } = stopper(service, ended, () => {});
+  const { stop, fail } = createShutdown(service, ended, () => {});
   const bug = new Error('bug');
   fail(bug);
   if (isStopped) stop();
@@ -40,7 +40,7 @@ it('below a watchdog, the second SIGTERM of a shutdown does not cut the hand-ove
   using world = new World();
   const [stop, end] = [vi.fn(), vi.fn()];
   const before = process.listeners('SIGTERM');
-  const off = onSignals(world.context({ PEER_WATCHDOG: '1:' }), stop, end);
+  const off = handleSignals(world.context({ PEER_WATCHDOG: '1:' }), stop, end);
   const added = process.listeners('SIGTERM').filter((listener) => !before.includes(listener));
   for (const listener of [...added, ...added]) listener('SIGTERM');
   off();

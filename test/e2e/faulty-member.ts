@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { createLibp2pNetwork } from '../../src/peer/network/libp2p.ts';
 import { encodeHello } from '../../src/protocol/codec.ts';
-import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { hello } from '../protocol/samples.ts';
 
@@ -33,7 +33,7 @@ await network.start({
   onUp: (peer) => void neighbours.add(peer),
   onDown: (peer) => void neighbours.delete(peer),
   onFrame: (_, frame) => {
-    const messages = fromBytes(frame);
+    const messages = decodeCbor(frame);
     if (Array.isArray(messages)) heard = [...heard, ...messages].slice(-mostRepeated);
     return undefined;
   },
@@ -53,7 +53,7 @@ const damaged = (message: unknown): unknown => ({
 const nonsense = { type: 'nonsense', text: 'x'.repeat(500_000) };
 
 setInterval(() => {
-  const frame = toBytes([...heard, ...heard.map(damaged), nonsense]);
+  const frame = encodeCbor([...heard, ...heard.map(damaged), nonsense]);
   for (const peer of neighbours) network.send(peer, frame);
   network.broadcast('summaries', frame.subarray(0, 10_000));
 }, everyMs);

@@ -1,7 +1,7 @@
 import {
   type AcceptorState,
+  initialAcceptorState,
   liveLease,
-  newAcceptor,
   onAccept,
   onPrepare,
   onRelease,
@@ -22,7 +22,7 @@ export interface ModelOptions {
   readonly electors: 3 | 5;
   /** Only the first this many electors try for the lease. */
   readonly proposers: 2 | 3;
-  readonly timing: Pick<Timing, 'leaseMs' | 'electorLeaseMs' | 'renewEveryMs'>;
+  readonly timing: Pick<Timing, 'leaseMs' | 'electorLeaseMs' | 'renewIntervalMs'>;
   /** The ratio between the fastest and the slowest clock. */
   readonly driftMax: number;
   /** Whether the wall clock continues while a peer sleeps. */
@@ -84,7 +84,7 @@ export class LeaseModel {
       peer,
       rate: this.#rate(),
       candidate: index < options.proposers,
-      acceptor: newAcceptor,
+      acceptor: initialAcceptorState,
       durable: { promised: null, accepted: null },
       proposer: new Proposer({ ...register, electors: peers }, { peer, incarnation: 1 }, options.timing.leaseMs),
       incarnation: 1,
@@ -143,13 +143,13 @@ export class LeaseModel {
     const now = this.#now(node);
     if (proposer.isLeader(now)) return this.#lead(node, now);
     if (!proposer.idle) {
-      if (this.#chance(0.4)) return proposer.pending();
+      if (this.#chance(0.4)) return proposer.pendingMessages();
       proposer.stepDown();
       return [];
     }
     const isHeld = liveLease(node.acceptor, now.monoMs) !== null;
     if (isHeld && !(this.#faulty && this.#chance(0.1))) return [];
-    if (this.#chance(0.7)) proposer.noteNumber(node.acceptor.promised?.number ?? 0);
+    if (this.#chance(0.7)) proposer.observeBallotNumber(node.acceptor.promised?.number ?? 0);
     return this.#chance(0.7) ? proposer.prepare(now) : [];
   }
 
@@ -161,9 +161,9 @@ export class LeaseModel {
     }
     if (this.#faulty && this.#chance(0.04)) return proposer.prepare(now);
     if (this.#chance(0.5)) return this.#write(node, now);
-    if (this.#chance(0.15)) return proposer.pending();
+    if (this.#chance(0.15)) return proposer.pendingMessages();
     if (this.#queue.nowMs < node.renewAt) return [];
-    node.renewAt = this.#queue.nowMs + this.#options.timing.renewEveryMs / 2;
+    node.renewAt = this.#queue.nowMs + this.#options.timing.renewIntervalMs / 2;
     return proposer.renew(now);
   }
 

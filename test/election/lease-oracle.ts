@@ -1,6 +1,6 @@
 import type { Committed } from '../../src/election/proposer.ts';
 import { compareVersions, describeVersion, type Version } from '../../src/protocol/ballot.ts';
-import type { Accepted } from '../../src/protocol/messages.ts';
+import type { AcceptedValue } from '../../src/protocol/messages.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 
@@ -36,7 +36,7 @@ export class LeaseOracle {
   }
 
   /** I2: if majorities have stored two versions, the higher one contains everything in the lower one. */
-  accepted(elector: PeerId, { version, value }: Accepted): void {
+  accepted(elector: PeerId, { version, value }: AcceptedValue): void {
     const name = describeVersion(version);
     const holders = this.#stored.get(name) ?? new Set();
     this.#stored.set(name, holders);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { newAcceptor, onAccept, onPrepare, onRelease, restartAcceptor } from '../../src/election/acceptor.ts';
+import { initialAcceptorState, onAccept, onPrepare, onRelease, restartAcceptor } from '../../src/election/acceptor.ts';
 import { Proposer } from '../../src/election/proposer.ts';
 import type { Ballot, Version } from '../../src/protocol/ballot.ts';
-import type { Accepted, MessageOf } from '../../src/protocol/messages.ts';
+import type { AcceptedValue, MessageOf } from '../../src/protocol/messages.ts';
 import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { Now } from '../../src/protocol/values/ids.ts';
@@ -32,7 +32,7 @@ import {
 const marked = (mark: string): TaskState => ({ ...initialState, mark });
 const markOf = (state: TaskState | undefined): unknown => state?.mark ?? null;
 
-const stored = (of: Version, mark: string): Accepted => ({ version: of, valueVersion: of, value: marked(mark) });
+const stored = (of: Version, mark: string): AcceptedValue => ({ version: of, valueVersion: of, value: marked(mark) });
 
 const candidate = (incarnation = 1, beliefMs = leaseMs): Proposer =>
   new Proposer(register, owner(anna, incarnation), beliefMs);
@@ -100,7 +100,7 @@ describe('the lease rules prevent this mistake:', () => {
   it('a value dropped when its lease has expired', () => {
     const expired = holding(version(ballot(1, bert), 4), marked('committed'));
     const proposer = candidate();
-    proposer.noteNumber(1);
+    proposer.observeBallotNumber(1);
     const own = prepared(proposer, at(0));
     for (const elector of [bert, carl]) {
       const { reply } = onPrepare(expired, prepare(own), mono(electorLeaseMs + 60_000));
@@ -119,7 +119,7 @@ describe('the lease rules prevent this mistake:', () => {
   });
 
   it('a promise lost on restart', () => {
-    const { state, durable } = onPrepare(newAcceptor, prepare(ballot(2, bert)), mono(0));
+    const { state, durable } = onPrepare(initialAcceptorState, prepare(ballot(2, bert)), mono(0));
     expect(durable).toBe(true);
     const restarted = restartAcceptor(state, mono(0), electorLeaseMs);
     const lower = onAccept(restarted, accept(version(ballot(1), 0), marked('x')), mono(1), electorLeaseMs);
@@ -128,7 +128,7 @@ describe('the lease rules prevent this mistake:', () => {
 
   it('an accepted value lost on restart', () => {
     const { state, durable } = onAccept(
-      newAcceptor,
+      initialAcceptorState,
       accept(version(ballot(1), 0), marked('x')),
       mono(0),
       electorLeaseMs,
@@ -156,7 +156,7 @@ describe('the lease rules prevent this mistake:', () => {
     const driftMax = 1.1;
     const timing = defaultTiming;
     const own = ballot(1);
-    const { state } = onAccept(newAcceptor, accept(version(own, 0)), mono(0), timing.electorLeaseMs);
+    const { state } = onAccept(initialAcceptorState, accept(version(own, 0)), mono(0), timing.electorLeaseMs);
     const { proposer } = leader(timing.leaseMs);
     // At true time t, the proposer's slow clock shows t / 1.1 and the elector's shows t.
     for (let trueMs = 0; trueMs < 2 * timing.electorLeaseMs; trueMs += 10) {
@@ -167,7 +167,7 @@ describe('the lease rules prevent this mistake:', () => {
   });
 
   it.each<[string, (proposer: Proposer, own: Ballot) => unknown]>([
-    ['unasked', (proposer) => proposer.pending()],
+    ['unasked', (proposer) => proposer.pendingMessages()],
     [
       'to an elector that lacks it',
       (proposer, own) => proposer.onAcceptReject(bert, rejection(version(own, 1), 'need-value')),
@@ -183,7 +183,7 @@ describe('the lease rules prevent this mistake:', () => {
   });
 
   it('a repeated accept that extends the lease', () => {
-    const first = onAccept(newAcceptor, accept(version(ballot(1), 0), marked('x')), mono(0), electorLeaseMs);
+    const first = onAccept(initialAcceptorState, accept(version(ballot(1), 0), marked('x')), mono(0), electorLeaseMs);
     const again = onAccept(first.state, accept(version(ballot(1), 0), marked('x')), mono(4_000), electorLeaseMs);
     const competitor = onPrepare(again.state, prepare(ballot(2, bert)), mono(electorLeaseMs));
     expect(competitor.reply.type).toBe('promise');
@@ -203,7 +203,7 @@ describe('the lease rules prevent this mistake:', () => {
     proposer.write(() => marked('b'), at(200));
     for (const elector of electors) proposer.onAccepted(elector, accepted(version(own, 1)), at(300));
     expect(markOf(proposer.committed?.value)).toBeNull();
-    expect(proposer.writing).toBe(true);
+    expect(proposer.isWriting).toBe(true);
   });
 
   it('one variable for the deadlines of the lease and of the write in flight', () => {
@@ -229,7 +229,7 @@ describe('the lease rules prevent this mistake:', () => {
     proposer.release();
     expect(() => proposer.write(() => marked('b'), at(200))).toThrow('bug');
     expect(() => proposer.renew(at(200))).toThrow('bug');
-    expect(proposer.pending()).toEqual([]);
+    expect(proposer.pendingMessages()).toEqual([]);
     for (const elector of electors) proposer.onAccepted(elector, accepted(version(own, 1)), at(200));
     expect(proposer.isLeader(at(200))).toBe(false);
     expect(prepared(proposer, at(300)).number).toBeGreaterThan(own.number);
@@ -238,7 +238,12 @@ describe('the lease rules prevent this mistake:', () => {
   it('the incarnation missing from the ballot, so that a restarted peer uses a ballot again', () => {
     const [before, after] = [1, 2].map((incarnation) => prepared(candidate(incarnation), at(0)));
     if (before === undefined || after === undefined) throw new Error('no ballots');
-    const { state } = onAccept(newAcceptor, accept(version(before, 0), marked('before')), mono(0), electorLeaseMs);
+    const { state } = onAccept(
+      initialAcceptorState,
+      accept(version(before, 0), marked('before')),
+      mono(0),
+      electorLeaseMs,
+    );
     const step = onAccept(state, accept(version(after, 0), marked('after')), mono(electorLeaseMs), electorLeaseMs);
     expect(markOf(step.state.accepted?.value)).toBe('after');
     expect(step.reply).toEqual(accepted(version(after, 0)));

@@ -1,17 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  answerFor,
   type BidInput,
+  computeBid,
   type Decliner,
   decline,
   groupDeclines,
   type Requirement,
   rankBids,
+  ScoreWeights,
   scoreOf,
-  Weights,
 } from '../../src/election/placement.ts';
-import { type Answer, answerSchema, type Bid, type Decline, type ScoreParts } from '../../src/protocol/bids.ts';
+import { type Bid, type BidAnswer, bidAnswerSchema, type Decline, type ScoreParts } from '../../src/protocol/bids.ts';
 import { declineGroupsSchema } from '../../src/protocol/causes.ts';
 import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
@@ -29,7 +29,7 @@ const bidderOf = (overrides: Partial<BidInput> = {}): BidInput => ({
 const wants = (specialties: readonly string[], explicit = false): Requirement => ({ specialties, explicit });
 
 function bidFor(requirement: Requirement, bidder: Partial<BidInput> = {}): Bid {
-  const answer = answerFor(requirement, bidderOf(bidder));
+  const answer = computeBid(requirement, bidderOf(bidder));
   if (answer.type !== 'bid') throw new Error(answer.why.code);
   return answer;
 }
@@ -38,12 +38,12 @@ const partsFor = (requirement: Requirement, bidder: Partial<BidInput> = {}): Sco
 
 const busy = decline({ code: 'busy', running: 1, capacity: 1 });
 const scored = (score: number): Bid => ({ type: 'bid', score, parts: partsFor(wants([])) });
-const ranked = (answers: readonly (readonly [PeerId, Answer])[], tieBreak = 'task'): readonly PeerId[] =>
+const ranked = (answers: readonly (readonly [PeerId, BidAnswer])[], tieBreak = 'task'): readonly PeerId[] =>
   rankBids(new Map(answers), tieBreak, new Set()).map(({ peer }) => peer);
 
 describe('the score', () => {
   it('has weights that add up to 1', () => {
-    expect(Weights).toEqual({ specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 });
+    expect(ScoreWeights).toEqual({ specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 });
     expect(scoreOf({ specialty: 1, freeSlots: 1, warm: 1, success: 1 })).toBe(1);
     expect(scoreOf({ specialty: 1, freeSlots: 0, warm: 0, success: 0 })).toBe(0.55);
     expect(scoreOf({ specialty: 0, freeSlots: 1, warm: 0, success: 0 })).toBe(0.25);
@@ -103,9 +103,9 @@ describe('the score', () => {
       );
     fc.assert(
       fc.property(names, fc.boolean(), bidders, (specialties, explicit, bidder) => {
-        const answer = answerFor({ specialties, explicit }, bidder);
-        expect(answerSchema.safeParse(answer).success).toBe(true);
-        expect(answer).toEqual(answerFor({ specialties, explicit }, bidder));
+        const answer = computeBid({ specialties, explicit }, bidder);
+        expect(bidAnswerSchema.safeParse(answer).success).toBe(true);
+        expect(answer).toEqual(computeBid({ specialties, explicit }, bidder));
       }),
     );
   });
@@ -113,7 +113,7 @@ describe('the score', () => {
 
 describe('a requirement', () => {
   it('is a condition if a person set it, and a decline lists all missing specialties', () => {
-    const answer = answerFor(wants(['backend', 'testing', 'devops'], true), bidderOf({ specialties: ['backend'] }));
+    const answer = computeBid(wants(['backend', 'testing', 'devops'], true), bidderOf({ specialties: ['backend'] }));
     expect(answer).toEqual(decline({ code: 'requires', missing: ['testing', 'devops'] }));
     expect(bidFor(wants(['backend'], true), { specialties: ['backend', 'testing'] }).score).toBeGreaterThan(0.55);
   });
@@ -125,14 +125,14 @@ describe('a requirement', () => {
   });
 
   it('is reported before the load: a peer that can never take the task does not say that it is busy', () => {
-    const answer = answerFor(wants(['testing'], true), bidderOf({ running: 1 }));
+    const answer = computeBid(wants(['testing'], true), bidderOf({ running: 1 }));
     expect(answer).toMatchObject({ type: 'decline', why: { code: 'requires' } });
   });
 
   it('is reported before an obstacle that a person could remove, which would not help this task', () => {
     const rejected = decline({ code: 'login-rejected', login: 'api-key', said: '401' });
-    expect(answerFor(wants(['testing'], true), bidderOf(), rejected)).toMatchObject({ why: { code: 'requires' } });
-    expect(answerFor(wants(['general'], true), bidderOf(), rejected)).toEqual(rejected);
+    expect(computeBid(wants(['testing'], true), bidderOf(), rejected)).toMatchObject({ why: { code: 'requires' } });
+    expect(computeBid(wants(['general'], true), bidderOf(), rejected)).toEqual(rejected);
   });
 });
 
@@ -141,11 +141,13 @@ describe('a full peer', () => {
     [1, 1],
     [3, 2],
   ])('that runs %i attempts with a capacity of %i declines as busy', (running, capacity) => {
-    expect(answerFor(wants([]), bidderOf({ running, capacity }))).toEqual(decline({ code: 'busy', running, capacity }));
+    expect(computeBid(wants([]), bidderOf({ running, capacity }))).toEqual(
+      decline({ code: 'busy', running, capacity }),
+    );
   });
 
   it('that has a capacity of 0 gives this as the reason, and not that it is busy', () => {
-    expect(answerFor(wants([]), bidderOf({ capacity: 0 }))).toEqual(decline({ code: 'no-capacity' }));
+    expect(computeBid(wants([]), bidderOf({ capacity: 0 }))).toEqual(decline({ code: 'no-capacity' }));
   });
 });
 

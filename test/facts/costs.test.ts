@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type CostRow, endedCosts, mergeByMaximum, runningCosts, summed } from '../../src/facts/costs.ts';
+import { type CostRow, endedCosts, mergeByMaximum, runningCosts, sumRows } from '../../src/facts/costs.ts';
 import type { TaskJson } from '../../src/facts/task-json.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
@@ -32,7 +32,7 @@ it('an attempt that was refused before it began is no run', () => {
 
 it('runs without a price add nothing, and are not taken for free ones', () => {
   const rows = [row('2026-03-01', 1, null), row('2026-03-01', 1, 0.5), row('2026-03-02', 1, null)];
-  expect(summed(rows, ({ day }) => day).map(({ costUsd }) => costUsd)).toEqual([0.5, null]);
+  expect(sumRows(rows, ({ day }) => day).map(({ costUsd }) => costUsd)).toEqual([0.5, null]);
 });
 
 describe('what was known of a day', () => {

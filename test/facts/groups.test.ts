@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { localTime } from '../../src/base/console-text.ts';
+import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
-import { type GroupName, grouped, sharesOf } from '../../src/facts/groups.ts';
-import { shortNote } from '../../src/facts/short-note.ts';
+import { allocateLines, type GroupName, groupTasks } from '../../src/facts/groups.ts';
+import { taskStatusLabel } from '../../src/facts/short-note.ts';
 import { withStatus } from '../../src/facts/status.ts';
 import type { TaskJson } from '../../src/facts/task-json.ts';
-import { partsOf } from '../../src/facts/task-text.ts';
+import { splitQuestion } from '../../src/facts/task-text.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 
@@ -28,11 +28,11 @@ const followUp = (title: string, hour: number, number: number, more: Partial<Tas
 
 const namesIn = (...tasks: readonly TaskJson[]): Readonly<Record<string, readonly string[]>> =>
   Object.fromEntries(
-    grouped(tasks.map(withStatus), nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]),
+    groupTasks(tasks.map(withStatus), nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]),
   );
 const notesIn = (...tasks: readonly TaskJson[]): readonly string[] =>
-  grouped(tasks.map(withStatus), nowMs).flatMap((group) =>
-    group.tasks.map((one) => shortNote(one, group.name, () => 'desktop', nowMs).text),
+  groupTasks(tasks.map(withStatus), nowMs).flatMap((group) =>
+    group.tasks.map((one) => taskStatusLabel(one, group.name, () => 'desktop', nowMs).text),
   );
 
 it('a pull request is to be reviewed until it is merged or closed', () => {
@@ -90,7 +90,7 @@ it('a merge is shown with its own time', () => {
   expect(namesIn(merged('merged last', 1, 9), merged('made last', 2, 3))).toEqual({
     merged: ['merged last', 'made last'],
   });
-  expect(notesIn(merged('a', 1, 9))).toEqual([`PR #1 · ${localTime(at(9), nowMs)}`]);
+  expect(notesIn(merged('a', 1, 9))).toEqual([`PR #1 · ${formatLocalTime(at(9), nowMs)}`]);
 });
 
 it.each([
@@ -100,7 +100,10 @@ it.each([
   ['It calls /users?id=1.\nIs that right?\nOr should it post?', 1],
 ])('a question is shown whole: %j', (question, saidLines) => {
   const lines = question.split('\n');
-  expect(partsOf(question)).toEqual({ said: lines.slice(0, saidLines), asked: lines.slice(saidLines).join(' / ') });
+  expect(splitQuestion(question)).toEqual({
+    said: lines.slice(0, saidLines),
+    asked: lines.slice(saidLines).join(' / '),
+  });
 });
 
 it('the line of a draft says that its tests fail', () => {
@@ -167,11 +170,11 @@ it('each group shows a task; then what needs a person and what is worked on get 
     tasks: Array.from({ length: count }, (_, index) => task(`${index}`, 1)),
   });
   const groups = [many('person', 30), many('working', 2), many('merged', 300)];
-  expect(sharesOf(groups, 12)).toEqual([7, 2, 0]);
-  expect(sharesOf(groups, 40)).toEqual([30, 2, 5]);
-  expect(sharesOf(groups, 2)).toEqual([0, 0, 0]);
-  expect(sharesOf(groups, 1_000)).toEqual([30, 2, 300]);
+  expect(allocateLines(groups, 12)).toEqual([7, 2, 0]);
+  expect(allocateLines(groups, 40)).toEqual([30, 2, 5]);
+  expect(allocateLines(groups, 2)).toEqual([0, 0, 0]);
+  expect(allocateLines(groups, 1_000)).toEqual([30, 2, 300]);
   const all = [many('person', 1), many('review', 9), many('working', 3), many('waiting', 9), many('ended', 9)];
-  expect(sharesOf(all, 9)).toEqual([1, 1, 1, 1, 0]);
-  expect(sharesOf(all, 12)).toEqual([1, 2, 3, 1, 0]);
+  expect(allocateLines(all, 9)).toEqual([1, 1, 1, 1, 0]);
+  expect(allocateLines(all, 12)).toEqual([1, 2, 3, 1, 0]);
 });

@@ -1,8 +1,8 @@
 import type { Effect } from '../../src/peer/core/step/io.ts';
-import type { DurableRecord, Stored } from '../../src/peer/core/step/stored.ts';
-import { operationsOf, readContents } from '../../src/peer/store/format.ts';
+import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
+import { readContents, recordToOperations } from '../../src/peer/store/format.ts';
 import { decodeFrame, decodeGossip, encodeFrame, encodeGossip } from '../../src/protocol/codec.ts';
-import { byText, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
+import { compareStrings, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 
 /** Messages that have passed the check. One that goes to several peers is checked once. */
@@ -12,7 +12,7 @@ const good = new WeakSet<object>();
 export function checkEffect(effect: Effect, now: WallMs): void {
   switch (effect.type) {
     case 'persist':
-      operationsOf(effect.record);
+      recordToOperations(effect.record);
       return;
     case 'send': {
       if (good.has(effect.message)) return;
@@ -41,15 +41,15 @@ export function checkEffect(effect: Effect, now: WallMs): void {
 }
 
 /** What a start would read from a disk with these records. */
-export async function readBack(stored: Stored): Promise<Stored> {
+export async function readBack(stored: StoredState): Promise<StoredState> {
   const entries = recordsOf(stored)
-    .flatMap(operationsOf)
+    .flatMap(recordToOperations)
     .flatMap((one) => (one.type === 'put' ? [[one.key, one.value] as const] : []));
-  const sorted = entries.toSorted(([a], [b]) => byText(a, b));
+  const sorted = entries.toSorted(([a], [b]) => compareStrings(a, b));
   return (await readContents('disk', each(sorted))).stored;
 }
 
-const recordsOf = (stored: Stored): readonly DurableRecord[] => [
+const recordsOf = (stored: StoredState): readonly DurableRecord[] => [
   ...stored.tasks.map((one) => ({ kind: 'task', ...one }) as const),
   ...stored.registers.map((one) => ({ kind: 'register', ...one }) as const),
   ...stored.knowledge.map((one) => ({ kind: 'knowledge', ...one }) as const),

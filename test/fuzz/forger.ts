@@ -1,10 +1,10 @@
 import type { Input } from '../../src/peer/core/step/io.ts';
-import { decodeFrame, decodeGossip, decodeHello, frameOf } from '../../src/protocol/codec.ts';
+import { decodeFrame, decodeGossip, decodeHello, joinIntoFrame } from '../../src/protocol/codec.ts';
 import type { Gossip, Message } from '../../src/protocol/messages.ts';
-import { openTask, type SignedRecord, type Task } from '../../src/protocol/record.ts';
-import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
+import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
+import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
-import { greatestNumber } from '../../src/protocol/values/limits.ts';
+import { maxAcceptedNumber } from '../../src/protocol/values/limits.ts';
 import { names } from '../peer/core/support.ts';
 import { gossips, hello, messages, other, peer } from '../protocol/samples.ts';
 import type { Random } from '../sim/random.ts';
@@ -85,7 +85,7 @@ export class Forger {
     const [from, to] = isRepeated ? [peerIdOf(said.from), said.to] : [stranger, anybody];
     const base = said?.message ?? this.#random.pick(samples);
     const message = base.type === 'task' ? { ...base, record: this.#record(base.record, to) } : base;
-    const decoded = decodeFrame(frameOf([this.#changed(message, to)]), this.#world.wallMs(to));
+    const decoded = decodeFrame(joinIntoFrame([this.#changed(message, to)]), this.#world.wallMs(to));
     const heard = decoded.ok ? decoded.value.messages[0] : undefined;
     // Logs are requested and answered outside the core.
     if (heard === undefined || heard.type === 'log-query' || heard.type === 'log-piece') return { to, input: null };
@@ -117,22 +117,22 @@ export class Forger {
   }
 
   #changed(value: unknown, to: string): Uint8Array {
-    const greatest = greatestNumber(this.#world.wallMs(to));
+    const greatest = maxAcceptedNumber(this.#world.wallMs(to));
     let changed = value;
     for (let left = this.#random.whole(0, 4); left > 0; left -= 1) {
       changed = mutated(changed, this.#seen, this.#random, greatest);
     }
-    return toBytes(changed);
+    return encodeCbor(changed);
   }
 
   /** Whoever forges a record also signs it, so only its content can be wrong. */
   #record(record: SignedRecord, to: string): SignedRecord {
-    const body = fromBytes(record.bytes);
+    const body = decodeCbor(record.bytes);
     return body === undefined ? record : { ...record, bytes: this.#changed(body, to) };
   }
 
   #opened(record: SignedRecord, to: string): { readonly type: 'task'; readonly task: Task } | null {
-    const task = openTask(record, () => true, this.#world.wallMs(to));
+    const task = verifyTask(record, () => true, this.#world.wallMs(to));
     return 'invalid' in task ? null : { type: 'task', task };
   }
 }

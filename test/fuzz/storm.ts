@@ -1,7 +1,7 @@
 import { taskJsonSchema } from '../../src/facts/task-json.ts';
 import { taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { AgentReport } from '../../src/protocol/agent.ts';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { names, submitted } from '../peer/core/support.ts';
 import { checkpoint as sample } from '../protocol/samples.ts';
@@ -97,7 +97,7 @@ export class Storm {
       world.kill(name);
       const stored = world.stored(name);
       const found = await readBack(stored);
-      if (Buffer.compare(toBytes(found), toBytes(stored)) !== 0) throw new Error(`${name} finds something else`);
+      if (Buffer.compare(encodeCbor(found), encodeCbor(stored)) !== 0) throw new Error(`${name} finds something else`);
     }
     for (const name of names) world.start(name);
     this.#works();

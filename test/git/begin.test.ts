@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { begin } from '../../src/git/commit/import.ts';
+import { initPublishRepository } from '../../src/git/commit/import.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { person, useFolder } from '../agents/support.ts';
 
@@ -14,7 +14,7 @@ test('work can be packed also if an older version has made the mirror with git 3
   writeFileSync(join(mirrorDir, 'HEAD'), 'ref: refs/heads/.invalid\n');
   const config = '[extensions]\n\trefstorage = reftable\n[core]\n\trepositoryformatversion = 1\n\tbare = true\n';
   writeFileSync(join(mirrorDir, 'config'), config);
-  await begin({ base, mirrorDir, publishDir });
+  await initPublishRepository({ base, mirrorDir, publishDir });
   expect(readFileSync(join(publishDir, 'config'), 'utf8')).not.toContain('reftable');
   expect(person(publishDir, 'rev-parse', '--is-bare-repository')).toBe('true');
 });

@@ -9,7 +9,7 @@ import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import type { PackedWork } from '../../src/git/workspace/workspace-parts.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
-import { MarkVariable } from '../../src/sandbox/processes/processes.ts';
+import { ProcessTagVariable } from '../../src/sandbox/processes/processes.ts';
 import { whileSuspended } from '../../src/sandbox/processes/suspend.ts';
 import { makeRepository, person, personPushes, useFolder } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
@@ -57,7 +57,7 @@ describe('a checkpoint', () => {
     const loop = `i=0; while :; do i=$((i+1)); echo $i > ${work}.next; mv ${work}.next ${work}; echo $i > ${session}; done`;
     const mark = `bundle.${randomUUID()}`;
     const tree = new ProcessTree(mark);
-    spawn('/bin/sh', ['-c', loop], { stdio: 'ignore', env: { PATH: process.env.PATH, [MarkVariable]: mark } });
+    spawn('/bin/sh', ['-c', loop], { stdio: 'ignore', env: { PATH: process.env.PATH, [ProcessTagVariable]: mark } });
     try {
       await waitFor('it works', () => existsSync(session));
       for (const to of ['first', 'second', 'third']) {
@@ -132,10 +132,10 @@ describe('a checkpoint', () => {
     const session = await commitSession({ gitDir, base: base.commit, sessionDir, scratch, signal });
     const request = { gitDir, base: base.commit, commit, session, file, signal };
     const whole = await packCheckpoint({ ...request, maxBytes: 1_000_000 });
-    expect(whole).toMatchObject({ hasSession: true, leftOutBytes: null });
+    expect(whole).toMatchObject({ hasSession: true, sizeWithSessionBytes: null });
     const packed = await packCheckpoint({ ...request, maxBytes: 100_000 });
     expect(packed).toMatchObject({ hasSession: false, content: whole?.content });
-    expect(packed?.leftOutBytes).toBeGreaterThan(200_000);
+    expect(packed?.sizeWithSessionBytes).toBeGreaterThan(200_000);
     const { gitDir: restored, session: restoredSession } = await unpack({ file, commit });
     expect(person(restored, 'show', `${commit}:b.txt`)).toBe('b');
     expect(existsSync(join(restoredSession, 'noise'))).toBe(false);

@@ -1,7 +1,7 @@
 import { copyFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { trustExactTimes } from '../../src/git/commit/staging/exact-times.ts';
+import { resolveRacyEntries } from '../../src/git/commit/staging/exact-times.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { personPushes } from '../agents/support.ts';
 import { agent, committed, show, useWorkspaces } from './support.ts';
@@ -65,7 +65,7 @@ test.each([2, 3, 4])('git reads only files that may have changed since; index ve
     const listed = agent(workspace, `GIT_INDEX_FILE='${copy}' git ls-files --debug edited.txt kept.txt`);
     return [...listed.matchAll(/size: (\d+)/g)].map(([, size = '']) => size);
   };
-  await trustExactTimes(copy, clone, 20);
+  await resolveRacyEntries(copy, clone, 20);
   // Version 4 stays as it is, so git reads all of them.
   expect(sizes()).toEqual(version === 4 ? ['7', '5'] : ['0', '5']);
   expect(statSync(copy).mtimeMs / 1_000 > second + 1).toBe(version !== 4);

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GitError, git, markGit, redact } from '../../src/git/git.ts';
+import { GitError, git, redact, setGitProcessTag } from '../../src/git/git.ts';
 import { makeRepository, useFolder } from '../agents/support.ts';
 import { listenLocally } from '../support/git-server.ts';
 
@@ -23,7 +23,7 @@ const ask = (url: string) => git(['ls-remote', '--', url], { remote: { url, auth
 
 describe('git runs', () => {
   test('with a mark, so the next peer can find processes that outlived this one', async () => {
-    markGit('a-mark');
+    setGitProcessTag('a-mark');
     const { stdout } = await git(['-c', 'alias.show-env=!env', 'show-env'], { cwd: folder.path });
     expect(stdout).toMatch(/^ISSUE_MESH_RUN=a-mark$/m);
   });

@@ -31,7 +31,7 @@ const merge = 'git merge -q --no-edit origin/main;';
 const merged = expect.stringMatching(/^Merge remote-tracking branch 'origin\/main' into [^ ]+:$/);
 
 const key = `sk-proj-${'HISTORY'.repeat(5)}`;
-secrets.learnVariables({ HISTORY_API_KEY: key });
+secrets.registerVariables({ HISTORY_API_KEY: key });
 
 describe('the agent’s history is published', () => {
   test.each<[string, string, readonly unknown[]]>([

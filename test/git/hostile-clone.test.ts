@@ -127,7 +127,7 @@ describe('a link in the place of a folder does not lead the peer to a person’s
     writeFileSync(join(own, 'key'), 'mine');
     const workspace = await at.open();
     agent(workspace, `mkdir junk; echo x > junk/key; echo x > junk/other; ${before(own)}`);
-    await workspace.without(['junk/key', 'junk/other'], async () => {
+    await workspace.withoutFiles(['junk/key', 'junk/other'], async () => {
       expect(readdirSync(own)).toEqual(['key']);
       agent(workspace, `${during(own)}; mkdir -p junk`);
     });

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { AgentRunnerOptions } from '../../src/agents/attempt/runner-options.ts';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
-import { listKept, sizeOf } from '../../src/git/workspace/kept.ts';
-import type { Fate, Job, StopReason } from '../../src/protocol/agent.ts';
+import { listRetainedWorkspaces, retainedSizeBytes } from '../../src/git/workspace/kept.ts';
+import type { Job, RetentionStatus, StopReason } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
 import type { PeerId, TaskId } from '../../src/protocol/values/ids.ts';
 import { type Attempt, usePc } from '../agents/pc.ts';
@@ -12,7 +12,7 @@ import { jobFor, savedWork } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
 
 const pc = usePc();
-const fates = new Map<TaskId, Fate>();
+const fates = new Map<TaskId, RetentionStatus>();
 let work = '';
 
 beforeEach(() => {
@@ -24,7 +24,7 @@ const start = (command: string, changes: Partial<AgentRunnerOptions> = {}): Atte
   pc.start(command, undefined, { fateOf: (task) => fates.get(task) ?? 'open', ...changes });
 /** No checkpoint can be made. */
 const files: CheckpointFiles = {
-  keep: () => Promise.reject(new Error('the checkpoint is too large')),
+  store: () => Promise.reject(new Error('the checkpoint is too large')),
   fetch: () => Promise.reject(new Error('nobody has it')),
 };
 
@@ -50,9 +50,9 @@ describe('a clone is kept', () => {
     expect(keptIn).toBe(join(work, name));
     expect(readFileSync(join(work, name, 'clone', 'b.txt'), 'utf8')).toBe('b\n');
     expect(await log()).toContain(join(work, name));
-    const [one] = await listKept(work);
+    const [one] = await listRetainedWorkspaces(work);
     expect(one).toMatchObject({ task: job.task.id, path: join(work, name) });
-    expect(await sizeOf(one === undefined ? [] : [one])).toBeGreaterThan(1_000);
+    expect(await retainedSizeBytes(one === undefined ? [] : [one])).toBeGreaterThan(1_000);
   });
 
   test('if its work cannot be published', async () => {
@@ -149,12 +149,12 @@ describe('a clone is removed', () => {
   test('that was kept, once its task has a result', async () => {
     const { agents, reports, job } = start(fails, { files });
     await reports.wait('failed');
-    agents.ended();
+    agents.onTaskEnded();
     fates.set(job.task.id, 'failed');
-    agents.ended();
+    agents.onTaskEnded();
     expect(kept()).toHaveLength(1);
     fates.set(job.task.id, 'settled');
-    agents.ended();
+    agents.onTaskEnded();
     await waitFor('it is gone', () => kept().length === 0);
   });
 

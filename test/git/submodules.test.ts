@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { GitHubForge } from '../../src/agents/forge/github-forge.ts';
-import { remoteOf } from '../../src/git/commit/submodules.ts';
+import { resolveSubmoduleRemote } from '../../src/git/commit/submodules.ts';
 import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
@@ -223,6 +223,6 @@ describe('the URL of a submodule', () => {
     ['--upload-pack=evil', https, null],
     ['https://elsewhere.example/x', local('/srv/a.git'), null],
   ])('is resolved or rejected: %s in %o', (url, parent, expected) => {
-    expect(remoteOf(url, parent)).toEqual(expected === null ? null : { ...parent, url: expected });
+    expect(resolveSubmoduleRemote(url, parent)).toEqual(expected === null ? null : { ...parent, url: expected });
   });
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach } from 'vitest';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import { type OpenRequest, Workspaces } from '../../src/git/workspace/workspaces.ts';
+import { type OpenWorkspaceRequest, Workspaces } from '../../src/git/workspace/workspaces.ts';
 import type { TaskBody } from '../../src/protocol/record.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { makeRepository, person, taskFor, useFolder } from '../agents/support.ts';
@@ -12,7 +12,7 @@ import { makeRepository, person, taskFor, useFolder } from '../agents/support.ts
 export const { signal } = new AbortController();
 
 /** The first attempt at a task of that repository. */
-export const requestFor = (origin: string, changes: Partial<OpenRequest> = {}): OpenRequest => ({
+export const requestFor = (origin: string, changes: Partial<OpenWorkspaceRequest> = {}): OpenWorkspaceRequest => ({
   task: taskFor(origin),
   attempt: 1,
   event: 'an-event',

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { weakenedTests } from '../../src/git/commit/checks/weakened-tests.ts';
+import { findWeakenedTests } from '../../src/git/commit/checks/weakened-tests.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 
@@ -29,7 +29,7 @@ test('tests that a commit deletes or leaves out are named, also in other languag
   person(repository, 'add', '--all');
   person(repository, 'commit', '--quiet', '-m', 'less');
   const to = person(repository, 'rev-parse', 'HEAD') as CommitId;
-  expect(await weakenedTests(from, to, { gitDir: join(repository, '.git') })).toEqual({
+  expect(await findWeakenedTests(from, to, { gitDir: join(repository, '.git') })).toEqual({
     deleted: ['d_test.go'],
     skipped: ['b.spec.js', 'test_c.py'],
   });

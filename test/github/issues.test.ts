@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { issueText } from '../../src/github/issue-text.ts';
+import { formatIssueText } from '../../src/github/issue-text.ts';
 import { fetchIssue } from '../../src/github/issues.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { branch, name, Setup } from '../agents/forge/github-setup.ts';
@@ -93,7 +93,7 @@ describe('an issue', () => {
 
 describe('the text of an issue', () => {
   const textOf = (body: string, comments: readonly string[], maxBytes?: number) =>
-    issueText({ body, comments, earlier: 0, notes: [] }, maxBytes);
+    formatIssueText({ body, comments, earlier: 0, notes: [] }, maxBytes);
 
   test.each([
     ['a body of many bytes', 'ü'.repeat(70_000), []],

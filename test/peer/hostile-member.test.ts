@@ -4,12 +4,12 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { statusJson } from '../../src/peer/control/json.ts';
 import { statusJsonSchema } from '../../src/peer/control/shapes.ts';
 import type { Identity } from '../../src/peer/home/identity.ts';
-import { Lanes } from '../../src/peer/lanes.ts';
+import { FairQueue } from '../../src/peer/lanes.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 import { encodeHello } from '../../src/protocol/codec.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import { initialState } from '../../src/protocol/state.ts';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { GenerationId, PeerId, TaskId } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import { body, hello, messages as samples } from '../protocol/samples.ts';
@@ -28,7 +28,7 @@ interface Target {
 
 /** A record signed by its submitter, whatever it contains. */
 function signed(self: Identity, changes: object): object {
-  const bytes = toBytes({ ...body, submitter: self.peer, electorate: [self.peer], ...changes });
+  const bytes = encodeCbor({ ...body, submitter: self.peer, electorate: [self.peer], ...changes });
   return { bytes, signature: self.sign(bytes) };
 }
 
@@ -103,7 +103,7 @@ describe('a single message from a member', () => {
 
     for (const { service } of peers) {
       const message = messages[what]?.({ task: waiting, self, to: service.self });
-      network.send(service.self, toBytes([message]));
+      network.send(service.self, encodeCbor([message]));
     }
     // All agents fail every task, so that is how this one ends.
     const later = await mesh.alive(submit(alpha, { key: promptKey('later') }));
@@ -124,10 +124,10 @@ describe('a member whose program has gone wrong', () => {
   afterEach(() => vi.restoreAllMocks());
 
   it('and that repeats and forges messages slows the others by less than half, and is named once', async () => {
-    const batches = vi.spyOn(Lanes.prototype, 'take');
+    const batches = vi.spyOn(FairQueue.prototype, 'take');
     await using mesh = new LocalMesh();
     // The others stay below 1,000, and it is above from its first frame on.
-    const allowance = { perSecond: 10, most: 20_000, much: 1_000 };
+    const allowance = { perSecond: 10, burst: 20_000, lowPriorityThreshold: 1_000 };
     const pcs = await Promise.all(['alpha', 'beta', 'gamma'].map((name) => mesh.pc(name)));
     const peers = await Promise.all(pcs.map((pc) => mesh.start(pc, {}, allowance)));
     const [alpha] = peers as [LocalPeer];
@@ -136,7 +136,7 @@ describe('a member whose program has gone wrong', () => {
 
     const forged = { ...signed(self, {}), signature: new Uint8Array(64) };
     const wrong = [samples.preflight, samples['sync-entries'], { type: 'task', record: forged }, { type: 'nonsense' }];
-    const frame = toBytes(Array.from({ length: 1_200 }, (_, index) => wrong[index % wrong.length]));
+    const frame = encodeCbor(Array.from({ length: 1_200 }, (_, index) => wrong[index % wrong.length]));
     let isOver = false;
     const flood = async (): Promise<void> => {
       while (!isOver) {
@@ -163,7 +163,7 @@ describe('a member whose program has gone wrong', () => {
     }
     /** For each batch that it had to share: its turns, and those of the others. */
     const shared = batches.mock.results.flatMap(({ value }) => {
-      const batch = value as ReturnType<typeof Lanes.prototype.take>;
+      const batch = value as ReturnType<typeof FairQueue.prototype.take>;
       const own = batch.filter(([from]) => from === self.peer).length;
       return own === 0 || own === batch.length ? [] : [{ own, others: batch.length - own }];
     });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Lanes } from '../../src/peer/lanes.ts';
+import { FairQueue } from '../../src/peer/lanes.ts';
 
 /** Items are named after their source, in capital letters if that is greedy. */
 function batches(most: number, ...waiting: readonly string[]): readonly string[] {
-  const lanes = new Lanes<string, string>((source) => source === source.toUpperCase());
+  const lanes = new FairQueue<string, string>((source) => source === source.toUpperCase());
   for (const items of waiting) for (const item of items) lanes.add(item, item);
   const taken: string[] = [];
   while (!lanes.isEmpty) {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { NetworkFilter } from '../../src/peer/network-filter.ts';
 import { encodeGossip, encodeHello } from '../../src/protocol/codec.ts';
-import { protocols } from '../../src/protocol/mesh/hello.ts';
+import { supportedProtocols } from '../../src/protocol/mesh/hello.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { hello } from '../protocol/samples.ts';
 
 const { peer } = hello.advert;
 const gossip = encodeGossip({ type: 'advert', advert: hello.advert });
-const later = { protocol: protocols.highest + 1, highestProtocol: protocols.highest + 1 };
+const later = { protocol: supportedProtocols.highest + 1, highestProtocol: supportedProtocols.highest + 1 };
 
 /** What it logs above `debug`, and to whom it leaves the watched repositories. */
 interface Told {
@@ -57,9 +57,9 @@ describe('a refused peer', () => {
 
   it('is ignored even if others pass on its gossip', () => {
     const filter = makeFilter();
-    expect(filter.gossip(peer, gossip)).toMatchObject({ type: 'advert' });
+    expect(filter.parseGossip(peer, gossip)).toMatchObject({ type: 'advert' });
     expect(filter.accept(peer, newer)).toMatch(/speaks protocol 2/);
-    expect(filter.gossip(peer, gossip)).toBeNull();
+    expect(filter.parseGossip(peer, gossip)).toBeNull();
     expect(filter.refused()).toEqual([{ peer, reason: expect.any(String) }]);
   });
 
@@ -67,7 +67,7 @@ describe('a refused peer', () => {
     const filter = makeFilter();
     filter.accept(peer, newer);
     expect(filter.accept(peer, encodeHello(hello))).toBeNull();
-    expect(filter.gossip(peer, gossip)).toMatchObject({ type: 'advert' });
+    expect(filter.parseGossip(peer, gossip)).toMatchObject({ type: 'advert' });
     expect(filter.refused()).toEqual([]);
   });
 });

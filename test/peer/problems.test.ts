@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { clockProblems, problemText } from '../../src/peer/problems.ts';
+import { findClockProblems, formatProblem } from '../../src/peer/problems.ts';
 
 const dayMs = 24 * 3_600_000;
 
 describe('clocks', () => {
   /** What the first of them reports about the others. */
   const textsOf = (...aheadDays: readonly number[]): readonly string[] =>
-    clockProblems(
+    findClockProblems(
       aheadDays.map((days, index) => ({ name: `pc${index}`, isHere: index === 0, aheadMs: days * dayMs })),
-    ).map(problemText);
+    ).map(formatProblem);
 
   it('that agree within minutes are not a problem', () => {
     expect(textsOf(0, 0.001, -0.002)).toEqual([]);

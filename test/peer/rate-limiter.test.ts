@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { MemberRateLimiter, usualAllowance } from '../../src/peer/rate-limiter.ts';
+import { defaultMemberLimit, MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 
 const [laptop, attic] = ['laptop', 'attic'] as unknown as readonly [PeerId, PeerId];
 let nowMs = 0;
-const allowances = (): MemberRateLimiter => new MemberRateLimiter(usualAllowance, () => nowMs);
+const allowances = (): MemberRateLimiter => new MemberRateLimiter(defaultMemberLimit, () => nowMs);
 
 it('a PC that sends its 10,000 tasks at once, or finishes 100 tasks at once, never has to wait', () => {
   const some = allowances();
   // A record and a summary of about 2 KB each, in frames of half a megabyte.
   for (let frame = 0; frame < 80; frame += 1) some.onFrame(laptop, 250, 500_000);
   for (let task = 0; task < 100; task += 1) some.onFrame(laptop, 50, 50_000);
-  expect([some.waitMs(laptop), some.slowed()]).toEqual([0, []]);
+  expect([some.waitMs(laptop), some.recentlyThrottled()]).toEqual([0, []]);
 });
 
 it('one that never stops is heard at a steady speed, and shown for ten minutes after that', () => {
@@ -23,26 +23,26 @@ it('one that never stops is heard at a steady speed, and shown for ten minutes a
     heard += 1_000;
     nowMs += some.waitMs(laptop);
   }
-  const { most, perSecond } = usualAllowance;
-  expect(heard).toBeLessThanOrEqual(most + perSecond * 3_600 + 1_000);
+  const { burst, perSecond } = defaultMemberLimit;
+  expect(heard).toBeLessThanOrEqual(burst + perSecond * 3_600 + 1_000);
   expect(heard).toBeGreaterThan(perSecond * 3_600);
-  expect([some.isGreedy(laptop), some.slowed()]).toEqual([true, [laptop]]);
-  expect([some.isGreedy(attic), some.waitMs(attic)]).toEqual([false, 0]);
+  expect([some.isLowPriority(laptop), some.recentlyThrottled()]).toEqual([true, [laptop]]);
+  expect([some.isLowPriority(attic), some.waitMs(attic)]).toEqual([false, 0]);
   nowMs += 9 * 60_000;
-  expect([some.isGreedy(laptop), some.slowed()]).toEqual([false, [laptop]]);
+  expect([some.isLowPriority(laptop), some.recentlyThrottled()]).toEqual([false, [laptop]]);
   nowMs += 60_000;
-  expect(some.slowed()).toEqual([]);
+  expect(some.recentlyThrottled()).toEqual([]);
 });
 
 it('forged messages, gossip and answers count for more than the message itself', () => {
   const some = allowances();
-  const { most } = usualAllowance;
-  some.onFrame(laptop, most, 0);
+  const { burst } = defaultMemberLimit;
+  some.onFrame(laptop, burst, 0);
   expect(some.waitMs(laptop)).toBe(0);
   some.onForged(laptop);
   const forged = some.waitMs(laptop);
   some.onGossip(laptop, 0);
   const gossiped = some.waitMs(laptop);
-  some.onAnswers(laptop, 1_000);
+  some.onResponses(laptop, 1_000);
   expect([forged, gossiped, some.waitMs(laptop)].map(Math.round)).toEqual([5, 10, 510]);
 });

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { createVerify, temporaryIdentity } from '../../src/peer/home/identity.ts';
-import { type RestoredState, restore } from '../../src/peer/restore.ts';
-import type { Loss } from '../../src/peer/store/store.ts';
+import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
+import { type RestoredState, restoreState } from '../../src/peer/restore.ts';
+import type { DataLoss } from '../../src/peer/store/store.ts';
 import { signTask, type Task } from '../../src/protocol/record.ts';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { WallMs } from '../../src/protocol/values/ids.ts';
 import { MemoryDisk, MemoryStore } from '../support/memory-store.ts';
 import { someKnowledge, someRegister } from '../support/stored-records.ts';
@@ -17,7 +17,7 @@ describe('the start of a peer', () => {
 
   beforeEach(async () => {
     disk = new MemoryDisk();
-    const { peer, sign } = await temporaryIdentity();
+    const { peer, sign } = await createTemporaryIdentity();
     task = signTask(
       {
         ...draft,
@@ -31,7 +31,7 @@ describe('the start of a peer', () => {
       sign,
     );
     const store = new MemoryStore(disk);
-    await restore(store, createVerify());
+    await restoreState(store, createVerify());
     await store.write([
       { kind: 'task', task: task.id, record: task.signed },
       { kind: 'register', task: task.id, register: someRegister(3) },
@@ -44,10 +44,10 @@ describe('the start of a peer', () => {
   const spoil = (...keys: readonly string[]): void => {
     for (const key of keys) disk.entries.set(key, new Uint8Array([0xff]));
   };
-  const start = async (keepsIdentity = true): Promise<RestoredState & { readonly loss: Loss | null }> => {
+  const start = async (keepsIdentity = true): Promise<RestoredState & { readonly loss: DataLoss | null }> => {
     const store = new MemoryStore(disk);
-    let loss: Loss | null = null;
-    const restored = await restore(store, createVerify(), async (found) => {
+    let loss: DataLoss | null = null;
+    const restored = await restoreState(store, createVerify(), async (found) => {
       loss = found;
       return keepsIdentity;
     });
@@ -88,9 +88,9 @@ describe('the start of a peer', () => {
 
   test.each<[string, (record: Task['signed']) => Task['signed']]>([
     ['has another signature', ({ bytes }) => ({ bytes, signature: new Uint8Array(64) })],
-    ['is not a task', ({ signature }) => ({ bytes: toBytes({}), signature })],
+    ['is not a task', ({ signature }) => ({ bytes: encodeCbor({}), signature })],
   ])('ignores a stored record that %s', async (_, change) => {
-    disk.entries.set(taskKey(), toBytes({ v: 1, data: change(task.signed) }));
+    disk.entries.set(taskKey(), encodeCbor({ v: 1, data: change(task.signed) }));
     const { tasks, unreadable } = await start();
     expect(tasks).toEqual([]);
     expect(unreadable).toEqual([{ key: taskKey(), why: expect.stringMatching(/./) }]);
@@ -110,7 +110,7 @@ describe('the start of a peer', () => {
     const refuse = async (): Promise<boolean> => {
       throw new Error('the identity cannot be removed');
     };
-    await expect(restore(store, createVerify(), refuse)).rejects.toThrow('cannot be removed');
+    await expect(restoreState(store, createVerify(), refuse)).rejects.toThrow('cannot be removed');
     const { incarnation, loss } = await start();
     expect([incarnation, loss?.type]).toEqual([2, 'unreadable-votes']);
   });

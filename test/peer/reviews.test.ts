@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
-import { type GiveReview, Reviews } from '../../src/peer/reviews.ts';
+import { type PerformReview, Reviews } from '../../src/peer/reviews.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
-import type { ReviewNews, ReviewRequest } from '../../src/protocol/values/review.ts';
+import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/review.ts';
 import { taskFor } from '../agents/support.ts';
 
 const task = taskFor('/repository');
@@ -15,7 +15,7 @@ const request: ReviewRequest = {
   limits: { wallMs: 1_000, idleMs: 1_000, costUsd: 1 },
 };
 const neverAborted = new AbortController().signal;
-const done: ReviewNews = { progress: '', costUsd: 0.5, end: { said: 'NO REMARKS', trouble: null } };
+const done: ReviewUpdate = { progress: '', costUsd: 0.5, end: { said: 'NO REMARKS', trouble: null } };
 
 let leftTodayUsd: number | null = null;
 let spent: number[] = [];
@@ -29,7 +29,7 @@ interface Pc {
   readonly running?: number;
   readonly executor?: string;
   /** What its agent does. Null: an older version, which refuses the request. */
-  readonly give: GiveReview | null;
+  readonly give: PerformReview | null;
 }
 
 const viewOf = ({ name, running = 0, executor = 'codex' }: Omit<Pc, 'give'>): PeerView => ({
@@ -41,7 +41,7 @@ const viewOf = ({ name, running = 0, executor = 'codex' }: Omit<Pc, 'give'>): Pe
 });
 
 /** Lets `alpha` ask these PCs. */
-async function ask(pcs: readonly Pc[], onNews: (news: ReviewNews) => void = () => {}, signal = neverAborted) {
+async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = () => {}, signal = neverAborted) {
   const views = [{ name: 'alpha' }, ...pcs].map(viewOf);
   const there = (to: PeerId): Reviews => {
     const found = others.get(to);
@@ -55,16 +55,16 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewNews) => void = () =
       yield* (await there(from).onGet('alpha' as PeerId, name)) ?? [];
     },
   };
-  const of = (self: string, give: GiveReview): Reviews => {
+  const of = (self: string, give: PerformReview): Reviews => {
     const peers = () => views.map((one) => ({ ...one, self: one.advert.peer === self }));
     return new Reviews({
       network,
       peers,
       taskOf: (id) => (id === task.id ? task : null),
-      give,
-      leftTodayUsd: () => leftTodayUsd,
-      spend: async (usd) => spent.push(usd),
-      newsEveryMs: 5,
+      performReview: give,
+      remainingTodayUsd: () => leftTodayUsd,
+      recordSpend: async (usd) => spent.push(usd),
+      progressIntervalMs: 5,
     });
   };
   const others = new Map(pcs.map(({ name, give }) => [name, give && of(name, give)]));
@@ -73,7 +73,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewNews) => void = () =
 
 test('a free PC with the agent reviews the work', async () => {
   const given: unknown[] = [];
-  const give: GiveReview = async (...[about, asked, from]) => {
+  const give: PerformReview = async (...[about, asked, from]) => {
     given.push(about.id, asked, from);
     return done;
   };
@@ -85,7 +85,7 @@ test('a free PC with the agent reviews the work', async () => {
 
 test('the next PC reviews it if one refuses, or goes in the middle, and the cost of both counts', async () => {
   const heard = Promise.withResolvers<void>();
-  const goes: GiveReview = async (_, __, ___, onNews) => {
+  const goes: PerformReview = async (_, __, ___, onNews) => {
     onNews({ progress: 'reading', costUsd: 0.25 });
     await heard.promise;
     throw new Error('gone');
@@ -113,7 +113,7 @@ test('there is no review if no free PC has the agent', async () => {
 test('the other PC stops as soon as nobody waits for its review', async () => {
   const stop = new AbortController();
   const stopped = Promise.withResolvers<void>();
-  const give: GiveReview = (_, __, ___, ____, signal) => {
+  const give: PerformReview = (_, __, ___, ____, signal) => {
     signal.addEventListener('abort', () => stopped.resolve());
     stop.abort(new Error('the attempt was stopped'));
     return stopped.promise.then(() => done);
@@ -124,7 +124,7 @@ test('the other PC stops as soon as nobody waits for its review', async () => {
 
 test('the PC that reviews counts the cost, and keeps to its own daily budget', async () => {
   leftTodayUsd = 0.4;
-  const give: GiveReview = async (_task, asked, _from, onNews) => {
+  const give: PerformReview = async (_task, asked, _from, onNews) => {
     expect(asked.leftTodayUsd).toBe(0.4);
     for (const costUsd of [0.2, 0.2, 0.5]) onNews({ progress: '', costUsd });
     return done;

@@ -3,29 +3,29 @@ import type { Core } from '../../src/peer/core/core.ts';
 import type { Input } from '../../src/peer/core/step/io.ts';
 import { Mailbox } from '../../src/peer/mailbox.ts';
 import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
-import { SleepWatch } from '../../src/peer/sleep.ts';
+import { SleepDetector } from '../../src/peer/sleep.ts';
 import { monoMs, type Now, wallMs } from '../../src/protocol/values/ids.ts';
 
 const at = (mono: number, wall: number): Now => ({ monoMs: monoMs(mono), wallMs: wallMs(1_750_000_000_000 + wall) });
 
 describe('a sleep', () => {
   it('is detected once, when the clocks have moved apart', () => {
-    const watch = new SleepWatch();
-    expect([at(0, 0), at(5_000, 5_000), at(5_010, 65_010), at(6_000, 66_000)].map((now) => watch.look(now))).toEqual([
+    const watch = new SleepDetector();
+    expect([at(0, 0), at(5_000, 5_000), at(5_010, 65_010), at(6_000, 66_000)].map((now) => watch.check(now))).toEqual([
       0, 0, 60_000, 0,
     ]);
   });
 
   it('is not detected if the clocks only run at slightly different speeds, however long', () => {
-    const watch = new SleepWatch();
-    const looks = Array.from({ length: 1_000 }, (_, minute) => watch.look(at(minute * 60_000, minute * 60_003)));
+    const watch = new SleepDetector();
+    const looks = Array.from({ length: 1_000 }, (_, minute) => watch.check(at(minute * 60_000, minute * 60_003)));
     expect(looks.every((lostMs) => lostMs === 0)).toBe(true);
   });
 
   it('is also detected if the wall clock was set back', () => {
-    const watch = new SleepWatch();
-    watch.look(at(0, 0));
-    expect(watch.look(at(10, -3_600_000))).toBeCloseTo(3_600_010);
+    const watch = new SleepDetector();
+    watch.check(at(0, 0));
+    expect(watch.check(at(10, -3_600_000))).toBeCloseTo(3_600_010);
   });
 });
 
@@ -44,7 +44,7 @@ describe('the mailbox', () => {
     const mailbox = new Mailbox({
       core,
       store: { write: async () => {} },
-      allowances: new MemberRateLimiter(),
+      rateLimiter: new MemberRateLimiter(),
       now: () => clocks.shift() ?? at(20, 30_020),
       perform: () => {},
       onFatal: (error) => {

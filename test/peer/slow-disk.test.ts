@@ -35,7 +35,7 @@ function mailboxFor(...steps: (readonly Effect[])[]) {
     void seen.push(...actions.map((one) => (one.type === 'send' ? one.message.type : one.type)));
   const onFatal = (error: unknown): void => void seen.push(String(error));
   const mailbox = new Mailbox({
-    allowances: new MemberRateLimiter(),
+    rateLimiter: new MemberRateLimiter(),
     core,
     store: { write },
     now: readClocks,

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Checkout } from '../../src/project/checkout.ts';
-import { programIn } from '../../src/sandbox/processes/search-path.ts';
+import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
 import { patientMs } from '../support/wait.ts';
@@ -34,17 +34,17 @@ async function setUp(files: Files) {
     settings: { setup: null, verify: null, lend: {} },
     warm: null,
     sandbox: noSandbox,
-    places: { clone, name: 'widgets', writable: [], readable: [], own: folder.path },
-    markPrefix: `real-tools.${crypto.randomUUID()}.`,
+    places: { clone, name: 'widgets', writable: [], readable: [], stateDir: folder.path },
+    tagPrefix: `real-tools.${crypto.randomUUID()}.`,
     onEvent: (event) => event.type === 'output' && output.push(event.line),
   });
   const deadline = { limits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal: new AbortController().signal };
   await checkout.setUp(false, deadline);
   return async (changed: Files = {}) => {
     writeTree(clone, changed);
-    const plan = await checkout.plan(Object.keys(changed).length > 0 ? Object.keys(changed) : ['/']);
-    const results = plan === null ? [] : await checkout.test(plan, deadline);
-    await checkout.shell.clear();
+    const plan = await checkout.planTests(Object.keys(changed).length > 0 ? Object.keys(changed) : ['/']);
+    const results = plan === null ? [] : await checkout.runTests(plan, deadline);
+    await checkout.shell.cleanUp();
     const printed = output.join('\n');
     output = [];
     return { results, printed, types: [...new Set(results.map(({ type }) => type))] };
@@ -53,7 +53,9 @@ async function setUp(files: Files) {
 
 async function hasTools({ needs, probe = 'true' }: Sample, path: string): Promise<boolean> {
   for (const name of needs) {
-    const exists = name.startsWith('/') ? existsSync(name) : (await programIn(path.split(delimiter), name)) !== null;
+    const exists = name.startsWith('/')
+      ? existsSync(name)
+      : (await findExecutable(path.split(delimiter), name)) !== null;
     if (!exists) return false;
   }
   return spawnSync('/bin/sh', ['-c', probe], { cwd: folder.path, env: { ...process.env, PATH: path } }).status === 0;

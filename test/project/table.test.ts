@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { findProjects, projectsAround } from '../../src/project/projects.ts';
-import { planFor } from '../../src/project/testing/plan.ts';
-import { toolchainFor, withToolchain } from '../../src/project/toolchain.ts';
+import { findProjects, findRelevantProjects } from '../../src/project/projects.ts';
+import { createTestPlan } from '../../src/project/testing/plan.ts';
+import { findToolchain, withToolchain } from '../../src/project/toolchain.ts';
 import { Tree } from '../../src/project/tree.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
@@ -24,12 +24,12 @@ const tested = manifest({ test: 'node test.js' });
 
 /** The builds and tests for a change to these files. */
 async function commands(files: Files, ...changed: readonly string[]): Promise<readonly string[]> {
-  const { suites } = await planFor(await findProjects(treeOf(files)), changed.length === 0 ? ['/'] : changed);
+  const { suites } = await createTestPlan(await findProjects(treeOf(files)), changed.length === 0 ? ['/'] : changed);
   return [...new Set(suites.flatMap(({ suite }) => [...(suite.build ? [suite.build] : []), suite]).map(named))];
 }
 
 const installs = async (files: Files, within = '') =>
-  projectsAround(await findProjects(treeOf(files), within), within).flatMap(({ install }) => install ?? []);
+  findRelevantProjects(await findProjects(treeOf(files), within), within).flatMap(({ install }) => install ?? []);
 
 describe('the tests of a repository', () => {
   const pytest = { 'pyproject.toml': '[tool.pytest.ini_options]' };
@@ -87,7 +87,7 @@ describe('the tests of a repository', () => {
       folder.path,
       ['package.json', 'Makefile'].map((path) => ({ path, content: '' })),
     );
-    expect((await planFor(await findProjects(tree), ['/'])).suites).toEqual([]);
+    expect((await createTestPlan(await findProjects(tree), ['/'])).suites).toEqual([]);
   });
 });
 
@@ -106,7 +106,7 @@ describe('a change runs', () => {
   });
 
   test('no test of a language that has none, and says so', async () => {
-    const { untested } = await planFor(await findProjects(treeOf({ 'package.json': tested })), [
+    const { untested } = await createTestPlan(await findProjects(treeOf({ 'package.json': tested })), [
       'a.rb',
       'a.js',
       'a.md',
@@ -241,14 +241,14 @@ describe('the version that a repository names', () => {
     [{ '.node-version': '98.9' }, 'v98.9.0'],
     [{ '.nvmrc': 'lts/*', '.tool-versions': 'golang 1\nnodejs 9.0.0' }, 'v9.0.0'],
   ])('in %j is %s', async (files, version) => {
-    expect(await toolchainFor([treeOf(files)], home())).toEqual({
+    expect(await findToolchain([treeOf(files)], home())).toEqual({
       folders: [join(home(), '.nvm/versions/node', version, 'bin')],
       missing: null,
     });
   });
 
   test('is reported if this PC lacks it', async () => {
-    const { missing } = await toolchainFor([treeOf({ '.nvmrc': '97.1' })], home());
+    const { missing } = await findToolchain([treeOf({ '.nvmrc': '97.1' })], home());
     expect(missing).toEqual({ code: 'missing-version', subject: 'node 97.1' });
   });
 });

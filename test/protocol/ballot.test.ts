@@ -6,10 +6,10 @@ import {
   compareMaybeVersions,
   compareVersions,
   describeVersion,
+  isSameBallot,
+  isSameOwner,
+  isSameVersion,
   ownerOf,
-  sameBallot,
-  sameOwner,
-  sameVersion,
   type Version,
 } from '../../src/protocol/ballot.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
@@ -49,18 +49,18 @@ describe('ballots', () => {
   });
 
   it('are equal only if all three fields are', () => {
-    expect(sameBallot(ballotOf(1), ballotOf(1))).toBe(true);
+    expect(isSameBallot(ballotOf(1), ballotOf(1))).toBe(true);
     for (const other of [ballotOf(2), ballotOf(1, 'Bob'), ballotOf(1, 'Ada', 2)]) {
-      expect(sameBallot(ballotOf(1), other)).toBe(false);
+      expect(isSameBallot(ballotOf(1), other)).toBe(false);
     }
   });
 });
 
 describe('owners', () => {
   it('consist of a peer and an incarnation, regardless of the number', () => {
-    expect(sameOwner(ballotOf(1), ballotOf(2))).toBe(true);
-    expect(sameOwner(ballotOf(1), ballotOf(1, 'Ada', 2))).toBe(false);
-    expect(sameOwner(ballotOf(1), ballotOf(1, 'Bob'))).toBe(false);
+    expect(isSameOwner(ballotOf(1), ballotOf(2))).toBe(true);
+    expect(isSameOwner(ballotOf(1), ballotOf(1, 'Ada', 2))).toBe(false);
+    expect(isSameOwner(ballotOf(1), ballotOf(1, 'Bob'))).toBe(false);
     expect(ownerOf(ballotOf(7))).toEqual({ peer: '12D3KooWAda', incarnation: 1 });
   });
 });
@@ -73,8 +73,8 @@ describe('versions', () => {
   it('are ordered by ballot, then seq', () => {
     const ascending = [versionOf(1, 9), versionOf(2, 0), versionOf(2, 2), versionOf(2, 10)];
     expect(ascending.toReversed().sort(compareVersions)).toEqual(ascending);
-    expect(sameVersion(versionOf(1, 2), versionOf(1, 2))).toBe(true);
-    expect(sameVersion(versionOf(1, 2), versionOf(1, 3))).toBe(false);
+    expect(isSameVersion(versionOf(1, 2), versionOf(1, 2))).toBe(true);
+    expect(isSameVersion(versionOf(1, 2), versionOf(1, 3))).toBe(false);
   });
 
   it('keep that order next to null, which sorts first', () => {

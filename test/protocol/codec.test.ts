@@ -8,20 +8,20 @@ import {
   encodeGossip,
   encodeHello,
   encodeMessage,
-  frameOf,
+  joinIntoFrame,
 } from '../../src/protocol/codec.ts';
-import { type Protocols, protocols } from '../../src/protocol/mesh/hello.ts';
+import { type ProtocolRange, supportedProtocols } from '../../src/protocol/mesh/hello.ts';
 import type { Message } from '../../src/protocol/messages.ts';
 import { extensible } from '../../src/protocol/values/bounds.ts';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { greatestNumber, Limits } from '../../src/protocol/values/limits.ts';
+import { Limits, maxAcceptedNumber } from '../../src/protocol/values/limits.ts';
 import { watchSchema } from '../../src/protocol/watch.ts';
 import { advert, gossips, hello, messages, task, watchEntry } from './samples.ts';
 
 const now = wallMs(1_800_000_000_000);
 const all: readonly Message[] = Object.values(messages);
-const frame = (...items: readonly unknown[]): Uint8Array => toBytes(items);
+const frame = (...items: readonly unknown[]): Uint8Array => encodeCbor(items);
 
 function decoded(bytes: Uint8Array): { messages: readonly Message[]; rejected: readonly string[] } {
   const result = decodeFrame(bytes, now);
@@ -44,7 +44,7 @@ describe('a frame', () => {
 
   it.each([0, 1, 23, 24, 255, 256, 4_096])('with %i messages encoded one by one is a CBOR array', (count) => {
     const many = Array.from({ length: count }, () => messages.stored);
-    expect(frameOf(many.map(encodeMessage))).toEqual(toBytes(many));
+    expect(joinIntoFrame(many.map(encodeMessage))).toEqual(encodeCbor(many));
     expect(decoded(encodeFrame(many)).messages).toHaveLength(count);
   });
 
@@ -98,7 +98,7 @@ describe('a frame', () => {
       'a ballot number beyond safe integers',
       { ...messages.release, ballot: { ...messages.release.ballot, number: 2 ** 60 } },
     ],
-    ['a ballot above the greatest number', prepareAt(greatestNumber(now) + 1)],
+    ['a ballot above the greatest number', prepareAt(maxAcceptedNumber(now) + 1)],
     [
       'a time beyond all dates',
       { ...messages.heartbeat, progress: { ...messages.heartbeat.progress, at: 2 ** 53 - 1 } },
@@ -123,7 +123,7 @@ describe('a frame', () => {
   });
 
   it('accepts the ballot number above the greatest one a millisecond later', () => {
-    const greatest = greatestNumber(now);
+    const greatest = maxAcceptedNumber(now);
     expect(decoded(frame(prepareAt(greatest))).messages).toHaveLength(1);
     expect(decodeFrame(frame(prepareAt(greatest + 1)), wallMs(now + 1))).toMatchObject({ value: { rejected: [] } });
   });
@@ -144,7 +144,7 @@ describe('a frame', () => {
 describe('an invalid frame', () => {
   it.each<[string, Uint8Array]>([
     ['nothing', new Uint8Array()],
-    ['a message outside an array', toBytes(messages.stored)],
+    ['a message outside an array', encodeCbor(messages.stored)],
     ['a truncated frame', encodeFrame(all).slice(0, -1)],
     ['a frame followed by more data', new Uint8Array([...encodeFrame([messages.stored]), 0])],
     ['a map with a duplicate key', new Uint8Array([0x81, 0xa2, 0x61, 0x61, 1, 0x61, 0x61, 2])],
@@ -169,12 +169,12 @@ describe('gossip', () => {
   });
 
   it('rejects messages that must be sent directly', () => {
-    expect(decodeGossip(toBytes(messages.prepare), now).ok).toBe(false);
+    expect(decodeGossip(encodeCbor(messages.prepare), now).ok).toBe(false);
   });
 
   it('passes on the fields of a newer version', () => {
     const later = { type: 'advert', advert: { ...advert, gpu: true } };
-    expect(decodeGossip(toBytes(later), now)).toEqual({ ok: true, value: later });
+    expect(decodeGossip(encodeCbor(later), now)).toEqual({ ok: true, value: later });
   });
 });
 
@@ -184,9 +184,9 @@ describe('a hello', () => {
     expect(decodeHello(encodeHello(later), now)).toEqual({ ok: true, value: later });
   });
 
-  const pair = (lowest: number, highest: number): Protocols => ({ lowest, highest });
+  const pair = (lowest: number, highest: number): ProtocolRange => ({ lowest, highest });
 
-  it.each<[Protocols, Protocols, boolean]>([
+  it.each<[ProtocolRange, ProtocolRange, boolean]>([
     [pair(1, 1), pair(1, 3), true],
     [pair(1, 3), pair(3, 4), true],
     [pair(1, 1), pair(2, 2), false],
@@ -200,7 +200,7 @@ describe('a hello', () => {
       ...{ protocol: 7, highestProtocol: 9, role: 'archive', tasks: 2n ** 60n },
       advert: { name: 'laptop', version: '4.1.0', polls: ['0123456789abcdef'], peer: { key: 1 }, capacity: 'plenty' },
     };
-    expect(decodeHello(toBytes(changed), now)).toEqual({
+    expect(decodeHello(encodeCbor(changed), now)).toEqual({
       ok: false,
       reason: 'laptop (version 4.1.0) speaks protocols 7 to 9, this PC protocol 1: update issue-mesh on this PC',
       other: {
@@ -211,22 +211,22 @@ describe('a hello', () => {
   });
 
   it('of another protocol is not a broken one, even if it says nothing else', () => {
-    const protocol = protocols.highest + 1;
-    expect(decodeHello(toBytes({ protocol, all: 'different' }), now)).toMatchObject({
+    const protocol = supportedProtocols.highest + 1;
+    expect(decodeHello(encodeCbor({ protocol, all: 'different' }), now)).toMatchObject({
       reason: `another PC speaks protocol ${protocol}, this PC protocol 1: update issue-mesh on this PC`,
     });
-    expect(decodeHello(toBytes({ protocol: 1, advert: { name: 'attic' } }), now, pair(2, 3))).toMatchObject({
+    expect(decodeHello(encodeCbor({ protocol: 1, advert: { name: 'attic' } }), now, pair(2, 3))).toMatchObject({
       reason: 'attic speaks protocol 1, this PC protocols 2 to 3: update issue-mesh on attic',
     });
   });
 
   it('is rejected if it is malformed', () => {
-    expect(decodeHello(toBytes({ role: 'peer' }), now)).toEqual({ ok: false, reason: 'not a hello' });
+    expect(decodeHello(encodeCbor({ role: 'peer' }), now)).toEqual({ ok: false, reason: 'not a hello' });
     expect(decodeHello(new Uint8Array([1, 2]), now)).toEqual({ ok: false, reason: 'not a hello' });
   });
 
   it.each(['protocol', 'role', 'advert'])('without its %s is refused', (field) => {
-    expect(decodeHello(toBytes(without(hello, field)), now).ok).toBe(false);
+    expect(decodeHello(encodeCbor(without(hello, field)), now).ok).toBe(false);
   });
 });
 
@@ -261,8 +261,8 @@ describe('arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.anything({ withNullPrototype: false }).filter(encodable), (value) => {
         for (const decode of decoders) {
-          expect(decode(toBytes(value), now)).toHaveProperty('ok');
-          expect(decode(toBytes([value]), now)).toHaveProperty('ok');
+          expect(decode(encodeCbor(value), now)).toHaveProperty('ok');
+          expect(decode(encodeCbor([value]), now)).toHaveProperty('ok');
         }
       }),
       { numRuns: 500 },
@@ -290,7 +290,7 @@ function syncEntries(count: number): unknown {
 
 function encodable(value: unknown): boolean {
   try {
-    toBytes([value]);
+    encodeCbor([value]);
     return true;
   } catch {
     return false;

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 
 /** Values to try for schemas that do not state a length. */
@@ -70,7 +70,7 @@ function mostIn({ checks = [] }: z.core.$ZodTypeDef): number | undefined {
 }
 
 function larger(of: readonly unknown[]): unknown {
-  const [first] = of.toSorted((a, b) => toBytes(b).length - toBytes(a).length);
+  const [first] = of.toSorted((a, b) => encodeCbor(b).length - encodeCbor(a).length);
   if (first === undefined) throw new Error('there is no limit');
   return first;
 }

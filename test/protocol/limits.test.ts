@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../src/protocol/codec.ts';
 import { gossipSchema, type Message, messageSchema } from '../../src/protocol/messages.ts';
 import { signTask, taskBodySchema } from '../../src/protocol/record.ts';
-import { toBytes } from '../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { largest } from './largest.ts';
 
@@ -16,7 +16,7 @@ describe('data of the maximum size', () => {
   });
 
   it.each(byType(gossipSchema.options))('a %s can be gossiped', (_, schema) => {
-    expect(toBytes(schema.parse(largest(schema))).length).toBeLessThanOrEqual(Limits.gossip);
+    expect(encodeCbor(schema.parse(largest(schema))).length).toBeLessThanOrEqual(Limits.gossip);
   });
 
   it('a task fits into its record, if need be without its specialist', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { dayOf, endOfDay } from '../../src/protocol/values/days.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
-import { addUsd, leftUsd, usdText } from '../../src/protocol/values/money.ts';
+import { addUsd, formatUsd, remainingUsd } from '../../src/protocol/values/money.ts';
 
 const dayMs = 86_400_000;
 const midnight = wallMs(Date.UTC(2026, 10, 3));
@@ -14,7 +14,7 @@ describe('money', () => {
   });
 
   it('leaves 0 of a budget that was exceeded', () => {
-    expect([leftUsd(5, 1.25), leftUsd(5, 5), leftUsd(5, 7.1)]).toEqual([3.75, 0, 0]);
+    expect([remainingUsd(5, 1.25), remainingUsd(5, 5), remainingUsd(5, 7.1)]).toEqual([3.75, 0, 0]);
   });
 
   it('stops at the greatest sum that a record can contain', () => {
@@ -22,7 +22,7 @@ describe('money', () => {
   });
 
   it('is written with cents', () => {
-    expect([usdText(0), usdText(1.239), usdText(12)]).toEqual(['$0.00', '$1.24', '$12.00']);
+    expect([formatUsd(0), formatUsd(1.239), formatUsd(12)]).toEqual(['$0.00', '$1.24', '$12.00']);
   });
 });
 

@@ -1,11 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { decodeFrame, decodeGossip, decodeHello, encodeMessage } from '../../src/protocol/codec.ts';
 import type { Message } from '../../src/protocol/messages.ts';
-import { isUnderstood, openTask, signTask } from '../../src/protocol/record.ts';
-import { assign, endAttempt, endOf, initialState, isTerminal, isWithNewer } from '../../src/protocol/state.ts';
+import { isSupportedDraft, signTask, verifyTask } from '../../src/protocol/record.ts';
+import {
+  assign,
+  endAttempt,
+  initialState,
+  isInUnknownPhase,
+  isTerminal,
+  terminalPhaseOf,
+} from '../../src/protocol/state.ts';
 import { stampOf } from '../../src/protocol/summary.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
-import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { body, gossips, hello, messages, other, peer } from './samples.ts';
@@ -18,7 +25,7 @@ const attempts = assign(initialState, other, wallMs(1)).attempts;
 
 /** Reads a message of a newer program. */
 function read(sent: object): Message {
-  const frame = decodeFrame(toBytes([sent]), now);
+  const frame = decodeFrame(encodeCbor([sent]), now);
   const [message] = frame.ok ? frame.value.messages : [];
   if (message === undefined) throw new Error(`rejected: ${JSON.stringify(frame)}`);
   return message;
@@ -72,7 +79,7 @@ describe('a value that only newer programs know', () => {
   ])('is kept and passed on unchanged: %s', (_, sent, understood) => {
     const message = read(sent);
     expect(message).toMatchObject(understood);
-    expect(fromBytes(encodeMessage(message))).toEqual(fromBytes(toBytes(sent)));
+    expect(decodeCbor(encodeMessage(message))).toEqual(decodeCbor(encodeCbor(sent)));
   });
 
   it.each<[string, object, boolean]>([
@@ -86,28 +93,28 @@ describe('a value that only newer programs know', () => {
     ['priority', { priority: 'urgent' }, true],
     ['event that started it', { source: { ...body.source, trigger: { event: 'assigned', by: 'ann', at: 5 } } }, true],
   ])('is in the next round of a task, too: %s', (_, changed, isDoable) => {
-    const task = openTask({ bytes: toBytes({ ...body, ...changed }), signature }, () => true, now);
+    const task = verifyTask({ bytes: encodeCbor({ ...body, ...changed }), signature }, () => true, now);
     if ('invalid' in task) throw new Error(task.invalid);
-    expect(isUnderstood(task.body)).toBe(isDoable);
+    expect(isSupportedDraft(task.body)).toBe(isDoable);
     const next = signTask({ ...task.body, round: 2 }, () => signature);
-    expect(fromBytes(next.signed.bytes)).toEqual({ ...body, ...changed, round: 2 });
+    expect(decodeCbor(next.signed.bytes)).toEqual({ ...body, ...changed, round: 2 });
   });
 
   it('is as large as a stored value may be, and no larger', () => {
-    const ofSize = (bytes: number) => toBytes([{ ...outcome, outcome: { type: 'later', more: 'x'.repeat(bytes) } }]);
+    const ofSize = (bytes: number) => encodeCbor([{ ...outcome, outcome: { type: 'later', more: 'x'.repeat(bytes) } }]);
     expect(decodeFrame(ofSize(Limits.newerValue - 50), now)).toMatchObject({ value: { rejected: [] } });
     expect(decodeFrame(ofSize(Limits.newerValue), now)).toMatchObject({ value: { messages: [] } });
   });
 
   it('gives a peer neither seats nor work if it is its role', () => {
-    expect(decodeHello(toBytes({ ...hello, role: 'archive' }), now)).toMatchObject({ value: { role: 'client' } });
+    expect(decodeHello(encodeCbor({ ...hello, role: 'archive' }), now)).toMatchObject({ value: { role: 'client' } });
   });
 
   it('hides no other fact about a pull request', () => {
     const [pull] = gossips.pulls.pulls;
     const sent = { type: 'pulls', pulls: [{ ...pull, checks: 'waiting', review: 'delegated' }] };
     const understood = { pulls: [{ ...pull, checks: null, review: null }] };
-    expect(decodeGossip(toBytes(sent), now)).toMatchObject({ value: understood });
+    expect(decodeGossip(encodeCbor(sent), now)).toMatchObject({ value: understood });
   });
 });
 
@@ -120,16 +127,16 @@ describe('a newer phase', () => {
 
   it('is an end if the task has an end time, and its tombstone still says which', () => {
     const state = stateIn({ endedAt: 7 });
-    expect([isTerminal(state), isWithNewer(state), stampOf(state, version).ended]).toEqual([true, false, 1]);
-    expect(endOf(state)).toMatchObject({ name: 'failed', reason: expect.stringMatching(/^newer: /) });
+    expect([isTerminal(state), isInUnknownPhase(state), stampOf(state, version).ended]).toEqual([true, false, 1]);
+    expect(terminalPhaseOf(state)).toMatchObject({ name: 'failed', reason: expect.stringMatching(/^newer: /) });
     const task = signTask(body, () => signature);
     const tombstone = tombstoneOf(task, state, stampOf(state, version));
-    expect(fromBytes(toBytes(tombstone))).toMatchObject({ end: { name: 'archived', ...later } });
+    expect(decodeCbor(encodeCbor(tombstone))).toMatchObject({ end: { name: 'archived', ...later } });
   });
 
   it('is work of a newer program otherwise', () => {
     const state = stateIn({});
-    expect([isTerminal(state), isWithNewer(state), endOf(state)]).toEqual([false, true, null]);
+    expect([isTerminal(state), isInUnknownPhase(state), terminalPhaseOf(state)]).toEqual([false, true, null]);
   });
 });
 
@@ -138,5 +145,5 @@ it('a newer outcome ends the task, so that no other agent does the work again', 
   if (message.type !== 'outcome') throw new Error('not an outcome');
   const ended = endAttempt(assign(initialState, other, wallMs(1)), message.outcome, wallMs(2));
   expect(ended.phase).toMatchObject({ name: 'failed', reason: expect.stringMatching(/^newer: /) });
-  expect(fromBytes(toBytes(ended))).toMatchObject({ attempts: [{ outcome: { type: 'postponed', ...later } }] });
+  expect(decodeCbor(encodeCbor(ended))).toMatchObject({ attempts: [{ outcome: { type: 'postponed', ...later } }] });
 });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { createVerify, temporaryIdentity } from '../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
 import {
-  branchOf,
-  openTask,
+  resultBranchOf,
   type SignedRecord,
   signTask,
   type Task,
   type TaskBody,
   taskIdOf,
   type Verify,
+  verifyTask,
 } from '../../src/protocol/record.ts';
-import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { golden } from './golden-record.ts';
 import { body, other, peer } from './samples.ts';
@@ -18,18 +18,18 @@ import { body, other, peer } from './samples.ts';
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const signature = new Uint8Array(64).fill(7);
 const signed = (changed: Partial<Record<keyof TaskBody | 'later', unknown>> = {}): SignedRecord => ({
-  bytes: toBytes({ ...body, ...changed }),
+  bytes: encodeCbor({ ...body, ...changed }),
   signature,
 });
 const trusting: Verify = () => true;
 
 function opened(record: SignedRecord, verify: Verify = trusting): Task {
-  const task = openTask(record, verify);
+  const task = verifyTask(record, verify);
   if ('invalid' in task) throw new Error(task.invalid);
   return task;
 }
 const whyNot = (record: SignedRecord, verify: Verify = trusting): string | null => {
-  const task = openTask(record, verify);
+  const task = verifyTask(record, verify);
   return 'invalid' in task ? task.invalid : null;
 };
 
@@ -57,15 +57,15 @@ describe('canonical bytes', () => {
     ['a length in a longer form than necessary', '1801'],
     ['undefined', 'f7'],
   ])('have only one form: %s is rejected', (_, bytes) => {
-    expect(fromBytes(Buffer.from(bytes, 'hex'))).toBeUndefined();
+    expect(decodeCbor(Buffer.from(bytes, 'hex'))).toBeUndefined();
   });
 });
 
 describe('a record', () => {
   it('opens to the task that was signed', async () => {
-    const { sign, peer: submitter } = await temporaryIdentity();
+    const { sign, peer: submitter } = await createTemporaryIdentity();
     const task = signTask({ ...body, submitter }, sign);
-    expect(openTask(task.signed, createVerify())).toEqual(task);
+    expect(verifyTask(task.signed, createVerify())).toEqual(task);
     expect(task.id).toBe(taskIdOf(task.signed.bytes));
     expect(task.body).toEqual({ ...body, submitter });
   });
@@ -88,7 +88,7 @@ describe('a record', () => {
 
 describe('a damaged or hostile record', () => {
   it('is invalid if any byte was changed', async () => {
-    const { sign, peer: submitter } = await temporaryIdentity();
+    const { sign, peer: submitter } = await createTemporaryIdentity();
     const { bytes, signature: real } = signTask({ ...body, submitter }, sign).signed;
     const verify = createVerify();
     for (let at = 0; at < bytes.length; at += 1) {
@@ -99,7 +99,7 @@ describe('a damaged or hostile record', () => {
   });
 
   it('is invalid if its signature was changed or belongs to another peer', async () => {
-    const [owner, stranger] = [await temporaryIdentity(), await temporaryIdentity()];
+    const [owner, stranger] = [await createTemporaryIdentity(), await createTemporaryIdentity()];
     const record = signTask({ ...body, submitter: owner.peer }, owner.sign).signed;
     const forged = signTask({ ...body, submitter: owner.peer }, stranger.sign).signed;
     const flipped = { ...record, signature: record.signature.map((byte, at) => (at === 0 ? byte ^ 1 : byte)) };
@@ -144,13 +144,13 @@ describe('a damaged or hostile record', () => {
 });
 
 describe('the names of a task', () => {
-  const branch = (changed: Partial<TaskBody>): string => branchOf(opened(signed(changed)));
+  const branch = (changed: Partial<TaskBody>): string => resultBranchOf(opened(signed(changed)));
 
   it('include a branch that every peer can compute in advance', () => {
     expect(branch({})).toBe('peer/issue-7');
     expect(branch({ round: 2 })).toBe('peer/issue-7-2');
     const prompt = opened(signed({ source: { type: 'prompt' } }));
-    expect(branchOf(prompt)).toBe(`peer/task-${prompt.id.slice(0, 8)}`);
+    expect(resultBranchOf(prompt)).toBe(`peer/task-${prompt.id.slice(0, 8)}`);
   });
 
   it('include an id that differs if any field differs', () => {

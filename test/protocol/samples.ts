@@ -2,7 +2,7 @@ import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
 import type { Advert, Hello } from '../../src/protocol/mesh/hello.ts';
 import type { Gossip, Message, MessageOf } from '../../src/protocol/messages.ts';
 import type { SignedRecord, TaskBody } from '../../src/protocol/record.ts';
-import { assign, initialState, seal, succeed } from '../../src/protocol/state.ts';
+import { assign, enterGeneration, initialState, seal } from '../../src/protocol/state.ts';
 import { type Progress, type Summary, stampOf } from '../../src/protocol/summary.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import {
@@ -15,7 +15,7 @@ import {
 } from '../../src/protocol/values/ids.ts';
 import type { Note } from '../../src/protocol/values/notes.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import type { PullFacts, WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
 
 export const peer = '12D3KooWAda' as PeerId;
 export const other = '12D3KooWBob' as PeerId;
@@ -49,7 +49,7 @@ const version = { ballot, seq: 4 };
 const state = assign(initialState, other, wallMs(1_000));
 const generation = '0123456789abcdef' as GenerationId;
 /** In its second generation, and sealed for the third. */
-const movedState = seal(succeed(state, { number: 1, id: generation, electorate: [other], forced: true }), {
+const movedState = seal(enterGeneration(state, { number: 1, id: generation, electorate: [other], forced: true }), {
   number: 2,
   id: 'fedcba9876543210' as GenerationId,
   electorate: [peer, other],
@@ -127,7 +127,7 @@ export const watchEntry: WatchEntry = {
 
 const note: Note = { key: 'comment-7', by: 'ann', at: wallMs(1_000), text: 'Look in index.html.' };
 
-const pullFacts: PullFacts = {
+const pullFacts: PullRequestStatus = {
   ...{ repository: watchEntry.key, number: 12, state: 'open', checks: 'passed', review: 'approved', at: wallMs(1_000) },
   isStopped: false,
   head: commit,

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isNewer } from '../../src/protocol/checkpoint.ts';
+import { isNewerCheckpoint } from '../../src/protocol/checkpoint.ts';
 import {
-  Attempts,
+  AttemptLimits,
   activePhase,
   assign,
   cancel,
@@ -144,10 +144,10 @@ describe('a checkpoint', () => {
 
   it('is newer if its attempt or, within one attempt, its number is higher', () => {
     const by = (attempt: number, number: number) => ({ ...checkpoint, attempt, number });
-    expect(isNewer(by(1, 1), null)).toBe(true);
-    expect(isNewer(by(2, 1), by(1, 9))).toBe(true);
-    expect(isNewer(by(1, 9), by(2, 1))).toBe(false);
-    expect([isNewer(by(1, 2), by(1, 1)), isNewer(by(1, 1), by(1, 1))]).toEqual([true, false]);
+    expect(isNewerCheckpoint(by(1, 1), null)).toBe(true);
+    expect(isNewerCheckpoint(by(2, 1), by(1, 9))).toBe(true);
+    expect(isNewerCheckpoint(by(1, 9), by(2, 1))).toBe(false);
+    expect([isNewerCheckpoint(by(1, 2), by(1, 1)), isNewerCheckpoint(by(1, 1), by(1, 1))]).toEqual([true, false]);
   });
 });
 
@@ -164,14 +164,14 @@ describe('the end of an attempt', () => {
     expect(endAttempt(publishing, { type: 'done', result }, at).phase).toEqual({ name: 'done', result });
   });
 
-  it(`fails the task at failure ${Attempts.maxFailures} of the agent`, () => {
-    expect(Attempts.maxFailures).toBe(3);
+  it(`fails the task at failure ${AttemptLimits.maxFailures} of the agent`, () => {
+    expect(AttemptLimits.maxFailures).toBe(3);
     expect(again(initialState, failed, 2)).toMatchObject({ phase: { name: 'open' }, failures: 2, lapses: 0 });
     expect(again(initialState, failed, 3).phase).toEqual({ name: 'failed', reason: 'tests fail' });
   });
 
-  it(`fails the task at lapse ${Attempts.maxLapses}`, () => {
-    expect(Attempts.maxLapses).toBe(5);
+  it(`fails the task at lapse ${AttemptLimits.maxLapses}`, () => {
+    expect(AttemptLimits.maxLapses).toBe(5);
     expect(again(initialState, lapsed, 4)).toMatchObject({ phase: { name: 'open' }, failures: 0, lapses: 4 });
     expect(again(initialState, lapsed, 5).phase).toEqual({
       name: 'failed',
@@ -180,7 +180,7 @@ describe('the end of an attempt', () => {
   });
 
   it('leaves a state that can be sent, even with the longest allowed reason', () => {
-    const state = again(initialState, { ...lapsed, reason: 'x'.repeat(Limits.reason) }, Attempts.maxLapses);
+    const state = again(initialState, { ...lapsed, reason: 'x'.repeat(Limits.reason) }, AttemptLimits.maxLapses);
     expect(state.phase.name).toBe('failed');
     expect(taskStateSchema.safeParse(state).error).toBeUndefined();
   });

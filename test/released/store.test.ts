@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
 import { createVerify } from '../../src/peer/home/identity.ts';
-import { restore } from '../../src/peer/restore.ts';
+import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
 import { type Release, releasedFolder, releases, whyNotReleased } from '../support/other-programs.ts';
@@ -34,7 +34,7 @@ describe('a store of each released format', async () => {
     for (const start of [3, 4]) {
       const store = createLevelStore(join(home, 'store'));
       const losses: unknown[] = [];
-      const { incarnation, tasks, stored, unreadable } = await restore(store, createVerify(), async (loss) => {
+      const { incarnation, tasks, stored, unreadable } = await restoreState(store, createVerify(), async (loss) => {
         losses.push(loss);
         return true;
       });

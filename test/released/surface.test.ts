@@ -6,7 +6,7 @@ import { linesOfRoute } from '../../scripts/surface/http.ts';
 import { accepted, answered, toJsonSchema } from '../../scripts/surface/json-schema.ts';
 import { brokenIn, howToGoOn, released } from '../../scripts/surface/record.ts';
 import { surface } from '../../scripts/surface/surface.ts';
-import { choice } from '../../src/cli/values.ts';
+import { createChoiceParser } from '../../src/cli/values.ts';
 import type { Route } from '../../src/peer/control/http/routes.ts';
 
 describe('what programs can rely on', () => {
@@ -26,7 +26,7 @@ describe('the comparison notices', () => {
   const order =
     (...words: readonly string[]) =>
     (command: Command) =>
-      command.option('--order <o>', '', choice(words));
+      command.option('--order <o>', '', createChoiceParser(words));
 
   const route = (method: Route['method'], path: string, more: Partial<Route> = {}): readonly string[] =>
     linesOfRoute({ method, path, summary: '', answer: 'Task', ...more });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { AllowList, hostOf, targetOf } from '../../src/sandbox/network/allow-list.ts';
-import { registries } from '../../src/sandbox/network/registries.ts';
+import { AllowList, normalizeHost, parseTarget } from '../../src/sandbox/network/allow-list.ts';
+import { defaultRegistryHosts } from '../../src/sandbox/network/registries.ts';
 
 describe('an allow-list', () => {
   it.each([
@@ -29,7 +29,7 @@ describe('an allow-list', () => {
     ['[::1]:3000', '[0:0:0:0:0:0:0:1]:3000', 'named'],
     ['bücher.example', 'xn--bcher-kva.example:443', 'public'],
   ])('with the entry %s: the permit for %s is %s', (entry, authority, permit) => {
-    const target = targetOf(authority);
+    const target = parseTarget(authority);
     expect(target && new AllowList([entry]).permit(target)).toBe(permit);
   });
 
@@ -39,7 +39,7 @@ describe('an allow-list', () => {
 
   it('lists what programs reach without a resolver', () => {
     const list = new AllowList(['localhost:1', '127.0.0.9:2', '[::1]:3', '10.0.0.1:4', 'localhost', 'example.org:5']);
-    expect(list.withoutLookup()).toEqual([
+    expect(list.literalTargets()).toEqual([
       { host: 'localhost', port: 1 },
       { host: '127.0.0.9', port: 2 },
       { host: '::1', port: 3 },
@@ -47,20 +47,20 @@ describe('an allow-list', () => {
     ]);
   });
 
-  it.each(registries)('of the package registries allows %s', (name) => {
-    expect(new AllowList(registries).permit({ host: name, port: 443 })).toBe('public');
+  it.each(defaultRegistryHosts)('of the package registries allows %s', (name) => {
+    expect(new AllowList(defaultRegistryHosts).permit({ host: name, port: 443 })).toBe('public');
   });
 });
 
 it.each(['', 'example.org', ':443', 'example.org:', 'example.org:65536', 'a/b:80', 'user@host:80', 'a b:80', 'a#b:80'])(
   '%j is not a valid authority',
   (text) => {
-    expect(targetOf(text)).toBeNull();
+    expect(parseTarget(text)).toBeNull();
   },
 );
 
 it('different spellings of a host are normalized', () => {
-  expect(['0177.0.0.1', '127.1', '[::ffff:127.0.0.1]', 'a.b.'].map(hostOf)).toEqual([
+  expect(['0177.0.0.1', '127.1', '[::ffff:127.0.0.1]', 'a.b.'].map(normalizeHost)).toEqual([
     ...['127.0.0.1', '127.0.0.1', '::ffff:7f00:1', 'a.b'],
   ]);
 });

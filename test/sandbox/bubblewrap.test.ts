@@ -4,9 +4,9 @@ import { homedir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { innerShell, innerUserShell } from '../../src/sandbox/inner-shell.ts';
-import { type Supervised, supervise } from '../../src/sandbox/processes/supervised.ts';
-import type { Needs, Places, Sandbox } from '../../src/sandbox/sandbox.ts';
+import { innerShellPath, innerUserShellPath } from '../../src/sandbox/inner-shell.ts';
+import { type SupervisedProcess, supervise } from '../../src/sandbox/processes/supervised.ts';
+import type { AttemptPaths, Sandbox, SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { alive, useFolder } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
@@ -14,7 +14,7 @@ import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 const reason = await whyNoSandbox();
 if (reason !== null) console.log(`the sandbox is not tested: ${reason}`);
 
-const nothing: Needs = { readable: [], writable: [], hosts: [] };
+const nothing: SandboxNeeds = { readable: [], writable: [], hosts: [] };
 const names = { program: 'An agent', key: 'AGENT_KEY' };
 
 describe.skipIf(reason !== null)('a command in a sandbox', () => {
@@ -35,9 +35,9 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   async function start(
     script: string,
     lines: string[],
-    needs: Partial<Needs> = {},
-    at: Places = places,
-  ): Promise<Supervised> {
+    needs: Partial<SandboxNeeds> = {},
+    at: AttemptPaths = places,
+  ): Promise<SupervisedProcess> {
     const command = {
       file: '/bin/sh',
       args: ['-c', script],
@@ -50,7 +50,11 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   }
 
   /** The lines that the script prints, and `exit N` if it fails. */
-  async function say(script: string, needs: Partial<Needs> = {}, at: Places = places): Promise<readonly string[]> {
+  async function say(
+    script: string,
+    needs: Partial<SandboxNeeds> = {},
+    at: AttemptPaths = places,
+  ): Promise<readonly string[]> {
     const lines: string[] = [];
     const exit = await (await start(script, lines, needs, at)).done;
     const code = exit.type === 'exited' ? exit.code : exit.reason;
@@ -84,7 +88,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     const own = `cd ${home}; cat .credentials.json; ls history; cat settings.json; touch projects/a; echo new > b; mv b .credentials.json`;
     const all = `cat /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | grep -c ^TOKEN=`;
     const started = `cat ${home}/.credentials.json; echo "[$TOKEN]"; ${all}; touch made; exit 3`;
-    writeFileSync(join(places.clone, 'own.sh'), `(${own})\n${innerShell} '${started}'\necho $? $TOKEN\n`);
+    writeFileSync(join(places.clone, 'own.sh'), `(${own})\n${innerShellPath} '${started}'\necho $? $TOKEN\n`);
     expect(await say('TOKEN=secret sh own.sh 2>&1', { login })).toEqual([
       'a login',
       expect.stringMatching(/settings.json: Permission denied/),
@@ -100,7 +104,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     mkdirSync(home);
     writeFileSync(join(home, 'auth.json'), 'a login\n');
     const login = { names, file: 'auth.json', folder: home, variables: [], replaced: {}, usesUserShell: true };
-    const script = `cat ${home}/auth.json; $(getent passwd "$(id -u)" | cut -d: -f7) -lc 'cat "$0"; ${innerUserShell} -c "id -un"' ${home}/auth.json 2>&1`;
+    const script = `cat ${home}/auth.json; $(getent passwd "$(id -u)" | cut -d: -f7) -lc 'cat "$0"; ${innerUserShellPath} -c "id -un"' ${home}/auth.json 2>&1`;
     expect(await say(script, { login })).toEqual([
       'a login',
       expect.stringMatching(/No such file/),
@@ -160,7 +164,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   });
 
   it('cannot replace its home by a link that the next command would write through', async () => {
-    const attack = `rm -rf ${places.own} 2>/dev/null; rmdir ~ 2>/dev/null; ln -s ${folder.path} ${places.own}; ls -A ~`;
+    const attack = `rm -rf ${places.stateDir} 2>/dev/null; rmdir ~ 2>/dev/null; ln -s ${folder.path} ${places.stateDir}; ls -A ~`;
     await say(attack);
     expect(await say('touch ~/mine')).toEqual([]);
     expect(existsSync(join(folder.path, 'mine'))).toBe(false);

@@ -4,12 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { hostsText } from '../../src/sandbox/files/name-files.ts';
-import { innerShell } from '../../src/sandbox/inner-shell.ts';
+import { buildHostsFile } from '../../src/sandbox/files/name-files.ts';
+import { innerShellPath } from '../../src/sandbox/inner-shell.ts';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { type SupervisedCommand, supervise } from '../../src/sandbox/processes/supervised.ts';
-import type { Needs } from '../../src/sandbox/sandbox.ts';
+import type { SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { useFolder } from '../agents/support.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 
@@ -53,7 +53,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
       await new ProcessTree(mark).kill();
       await sandbox.close();
     });
-    const say = async (script: string, needs: Partial<Needs> = {}, more: Partial<SupervisedCommand> = {}) => {
+    const say = async (script: string, needs: Partial<SandboxNeeds> = {}, more: Partial<SupervisedCommand> = {}) => {
       const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HTTPS_PROXY: 'http://proxy.lan:3128' };
       const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, env, stdin: '/dev/null', ...more };
       const marked = { ...command, mark: `${mark}.${crypto.randomUUID()}` };
@@ -123,7 +123,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const get = fetching(`http://makers.test:${port}/`);
     // The proxy's port is no secret, only its password.
     const withoutPassword = `http_proxy=http://\${http_proxy#*@} ${get}`;
-    const script = `${get}; ${withoutPassword}; export get=${JSON.stringify(get)}; ${innerShell} "env | grep -ci proxy; $get"`;
+    const script = `${get}; ${withoutPassword}; export get=${JSON.stringify(get)}; ${innerShellPath} "env | grep -ci proxy; $get"`;
     const lines = await say(`export NODE_NO_WARNINGS=1; ${script}`, { login, hosts: [`makers.test:${port}`] });
     expect([lines[0], ...lines.slice(-2)]).toEqual(['reached', '0', 'ENOTFOUND']);
     expect(reached).toBe(1);
@@ -139,7 +139,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
 });
 
 it('/etc/hosts keeps the names of this PC, and leaves allowed names to the resolver', () => {
-  const text = hostsText(
+  const text = buildHostsFile(
     '::1 localhost ip6 # own\n192.168.1.5 nas\n127.0.0.1 app.test repo.test',
     new AllowList(['repo.test:81']),
   );

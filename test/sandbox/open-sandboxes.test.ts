@@ -2,7 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
-import { whyNot } from '../../src/sandbox/why-not.ts';
+import { explainBubblewrapFailure } from '../../src/sandbox/why-not.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
@@ -42,12 +42,14 @@ it.each([
   ['bwrap: Creating new namespace failed', 'user.max_user_namespaces', '0', /namespaces=10000 .*sysctl\.d/],
   ['bwrap: something else', '', '', /does not work here: something else: try/],
 ])('after "%s", the reason names the fix', async (said, name, value, expected) => {
-  expect(await whyNot(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), false)).toMatch(expected);
+  expect(
+    await explainBubblewrapFailure(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), false),
+  ).toMatch(expected);
 });
 
 it('in a container, the reason names the options to start it with', async () => {
   const said = "bwrap: Can't mount proc on /newroot/proc: Operation not permitted";
-  expect(await whyNot(said, async () => null, true)).toMatch(
+  expect(await explainBubblewrapFailure(said, async () => null, true)).toMatch(
     /start this container with `--security-opt .* systempaths=unconfined`$/,
   );
 });

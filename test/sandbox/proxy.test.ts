@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
-import { dialer, isPublic, type Lookup } from '../../src/sandbox/network/dial.ts';
+import { createDialer, isPublic, type Lookup } from '../../src/sandbox/network/dial.ts';
 import { ForwardProxy } from '../../src/sandbox/network/proxy.ts';
 import { useFolder } from '../agents/support.ts';
 
@@ -46,7 +46,7 @@ const toLoopback: Lookup = async () => [{ address: '127.0.0.1', family: 4 }];
 
 async function allow(entries: readonly string[], lookup: Lookup = toLoopback): Promise<void> {
   const forward = new ForwardProxy({
-    dialFor: () => dialer(new AllowList(entries), lookup),
+    dialFor: () => createDialer(new AllowList(entries), lookup),
     onDenied: ({ host, port: to }, { message, entry }) => denied.push(`${host}:${to} ${message} ${entry}`),
   });
   const clients: Socket[] = [];

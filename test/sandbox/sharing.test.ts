@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { SupervisedCommand } from '../../src/sandbox/processes/supervised.ts';
-import type { Needs, Sandboxes } from '../../src/sandbox/sandbox.ts';
+import type { SandboxFactory, SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
-import { hiddenAtHome, hiddenBeside, sharing } from '../../src/sandbox/sharing.ts';
+import { explainHiddenHomeFile, explainHiddenSiblings, withSharedAccess } from '../../src/sandbox/sharing.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -14,8 +14,8 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 it('agents get the variables, paths and limits that the user sets, and the certificates of this PC', async () => {
-  const seen: { command: SupervisedCommand; needs: Needs }[] = [];
-  const sandboxes: Sandboxes = {
+  const seen: { command: SupervisedCommand; needs: SandboxNeeds }[] = [];
+  const sandboxes: SandboxFactory = {
     name: 'test',
     open: () => ({
       ...noSandbox,
@@ -33,7 +33,7 @@ it('agents get the variables, paths and limits that the user sets, and the certi
   const limits = { tasks: 100, memoryBytes: null };
   const shared = { passEnv: ['OPENAI_API_KEY', 'UNSET', 'HOME'], allowPaths: [tools, '/not/there'], limits };
   const env = { OPENAI_API_KEY: 'k', GITHUB_TOKEN: 't', SSL_CERT_FILE: certificate, HOME: '/root' };
-  const sandbox = (await sharing(sandboxes, shared, env)).open(() => {});
+  const sandbox = (await withSharedAccess(sandboxes, shared, env)).open(() => {});
   const command = {
     file: 'agent',
     args: [],
@@ -45,7 +45,7 @@ it('agents get the variables, paths and limits that the user sets, and the certi
   await sandbox.confine(
     command,
     { readable: ['/a'], writable: [], hosts: [] },
-    { clone: folder, name: 'a', writable: [], readable: [], own: folder },
+    { clone: folder, name: 'a', writable: [], readable: [], stateDir: folder },
   );
   expect(seen).toMatchObject([
     {
@@ -59,11 +59,11 @@ it('agents get the variables, paths and limits that the user sets, and the certi
 it('files beside the agent’s program that the sandbox hides are reported, until their folder is shared', async () => {
   const [main, helper] = [join(folder, 'main.py'), join(folder, 'helper.py')];
   writeFileSync(main, '');
-  expect(await hiddenBeside([main], [])).toBeNull();
+  expect(await explainHiddenSiblings([main], [])).toBeNull();
   writeFileSync(helper, '');
-  const hidden = await hiddenBeside([main], [main]);
+  const hidden = await explainHiddenSiblings([main], [main]);
   expect(hidden).toContain(`(helper.py): if the agent needs it, add "${folder}" to allowPaths in config.json`);
-  expect(await hiddenBeside([main], [folder])).toBeNull();
+  expect(await explainHiddenSiblings([main], [folder])).toBeNull();
 });
 
 it('a file at home that the agent could not open is named, unless the agent sees it or a part of it', async () => {
@@ -75,13 +75,13 @@ it('a file at home that the agent could not open is named, unless the agent sees
     `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
   const output = [`${work}/run.sh: 2: cannot open ${rc}: No such file`];
   const binds = [work];
-  expect(await hiddenAtHome(output, binds)).toBe(advice(rc));
-  expect(await hiddenAtHome(output, [...binds, rc])).toBeNull();
+  expect(await explainHiddenHomeFile(output, binds)).toBe(advice(rc));
+  expect(await explainHiddenHomeFile(output, [...binds, rc])).toBeNull();
   // As little as possible, and never the keys of the person.
   const own = join(folder, '.config/agent/rc');
-  expect(await hiddenAtHome([`no "${own}".`], binds)).toBe(advice(own));
+  expect(await explainHiddenHomeFile([`no "${own}".`], binds)).toBe(advice(own));
   expect(
-    await hiddenAtHome(
+    await explainHiddenHomeFile(
       [`cannot read ${folder}/.npmrc, ${folder}/.ssh/config, ${folder}/.ssh or ${folder}/.config`],
       binds,
     ),

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
-import type { Places } from '../../src/sandbox/sandbox.ts';
+import type { AttemptPaths } from '../../src/sandbox/sandbox.ts';
 
 /** Why the sandbox does not work on this machine, or null if it does. */
 export async function whyNoSandbox(): Promise<string | null> {
@@ -19,9 +19,9 @@ export async function sandboxesFor(peerHome: string, options: Partial<SandboxOpt
 export function placesIn(
   peerHome: string,
   attempt = 'one',
-): Places & { readonly clone: string; readonly folder: string } {
+): AttemptPaths & { readonly clone: string; readonly folder: string } {
   const root = join(peerHome, 'work', attempt);
   const [clone, folder, mirror] = [join(root, 'clone'), join(root, 'agent'), join(peerHome, 'mirrors', 'm')];
   for (const path of [clone, folder, mirror]) mkdirSync(path, { recursive: true });
-  return { clone, folder, name: 'widgets', writable: [folder], readable: [mirror], own: join(root, 'sandbox') };
+  return { clone, folder, name: 'widgets', writable: [folder], readable: [mirror], stateDir: join(root, 'sandbox') };
 }

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { programsIn, toolsOn } from '../../src/sandbox/files/tools.ts';
+import { findCommandLinePaths, findPathTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
@@ -25,7 +25,7 @@ function link(path: string, target: string): void {
 
 /** Relative to the home. */
 async function shown(path: readonly string[]): Promise<readonly string[]> {
-  const { roots } = await toolsOn(path.map((one) => join(home, one)).join(':'), home);
+  const { roots } = await findPathTools(path.map((one) => join(home, one)).join(':'), home);
   return roots.map((root) => root.replace(`${home}/`, '')).toSorted();
 }
 
@@ -76,7 +76,7 @@ describe('the tools on PATH', () => {
   it('are called by their real path, and missing folders are left out', async () => {
     file('real/bin/tool');
     link('named', 'real');
-    const { path } = await toolsOn(`${home}/named/bin:${home}/nowhere:/usr/bin:node_modules/.bin:`, home);
+    const { path } = await findPathTools(`${home}/named/bin:${home}/nowhere:/usr/bin:node_modules/.bin:`, home);
     expect(path).toBe(`${home}/real/bin:${realpathSync('/usr/bin')}:node_modules/.bin`);
   });
 
@@ -87,7 +87,7 @@ describe('the tools on PATH', () => {
     chmodSync(mise, 0o755);
     link('.local/share/mise/shims/node', mise);
     const shims = join(home, '.local/share/mise/shims');
-    const { path } = await toolsOn(`${shims}:/usr/bin`, home);
+    const { path } = await findPathTools(`${shims}:/usr/bin`, home);
     expect(path).toBe(`${shims}:${installed}:${realpathSync('/usr/bin')}`);
   });
 
@@ -105,5 +105,7 @@ it('finds the programs and scripts that a command line names', async () => {
   file('venv/lib/x');
   file('other/secret');
   const line = `cd ${home}/other && FOO=1 ~/agent.sh --fast "${spaced}" '${python}' $HOME/agent.sh /usr/bin/env /nowhere/x`;
-  expect((await programsIn(line, home)).toSorted()).toEqual([agent, spaced, join(home, 'venv'), python].toSorted());
+  expect((await findCommandLinePaths(line, home)).toSorted()).toEqual(
+    [agent, spaced, join(home, 'venv'), python].toSorted(),
+  );
 });

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { openDemoMesh } from '../../scripts/demo/mesh.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
-import { MarkVariable } from '../../src/sandbox/processes/processes.ts';
+import { ProcessTagVariable } from '../../src/sandbox/processes/processes.ts';
 import { cleanEnv } from '../support/cli.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -16,7 +16,7 @@ const script = fileURLToPath(new URL('../../scripts/demo.ts', import.meta.url));
 it('Ctrl-C ends the demo, its five peers and their folder', async () => {
   const temporary = mkdtempSync(join(tmpdir(), 'demo-'));
   const tree = new ProcessTree(temporary);
-  const env = cleanEnv({ TMPDIR: temporary, [MarkVariable]: temporary });
+  const env = cleanEnv({ TMPDIR: temporary, [ProcessTagVariable]: temporary });
   // A group of its own, as a shell makes for each command: Ctrl-C reaches all of it.
   const demo = spawn(process.execPath, [script, '--keep'], {
     env,

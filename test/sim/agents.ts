@@ -1,4 +1,4 @@
-import type { AgentReport, Aptitude, Job, PublishStep, StopReason } from '../../src/protocol/agent.ts';
+import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../src/protocol/agent.ts';
 import type { Repository } from '../../src/protocol/record.ts';
 import type { BlobId, Now, RunId } from '../../src/protocol/values/ids.ts';
 import type { Note } from '../../src/protocol/values/notes.ts';
@@ -39,7 +39,7 @@ export interface VirtualAgents {
   stop(host: AgentHost, job: Job, reason: StopReason): void;
   /** The process is gone, together with everything that it ran. */
   killed(peer: string): void;
-  aptitude(peer: string, repository: Repository): Aptitude;
+  aptitude(peer: string, repository: Repository): RepositoryFitness;
 }
 
 /** Agents whose reports a test has scripted. */
@@ -83,7 +83,7 @@ export class ScriptedAgents implements VirtualAgents {
 
   killed(): void {}
 
-  aptitude(): Aptitude {
+  aptitude(): RepositoryFitness {
     return { noAccess: null, warm: false };
   }
 

@@ -47,7 +47,7 @@ class Books {
   }
 
   #check(book: MemberRateLimiter | undefined, from: PeerId): void {
-    if (book?.isGreedy(from)) this.greedy.add(from);
+    if (book?.isLowPriority(from)) this.greedy.add(from);
   }
 
   #sizeOf(value: object, encode: () => Uint8Array): number {

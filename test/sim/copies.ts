@@ -1,5 +1,12 @@
 import type { Effect } from '../../src/peer/core/step/io.ts';
-import { type BlobId, byText, type PeerId, type RunId, type TaskId, taskOfRun } from '../../src/protocol/values/ids.ts';
+import {
+  type BlobId,
+  compareStrings,
+  type PeerId,
+  type RunId,
+  type TaskId,
+  taskOfRun,
+} from '../../src/protocol/values/ids.ts';
 import type { VirtualNetwork } from './network.ts';
 import type { Node } from './node.ts';
 import type { Observation } from './observation.ts';
@@ -57,7 +64,8 @@ export class VirtualCopies {
     const others = isHere ? to.filter((peer) => peer !== node.id) : [];
     const holders: PeerId[] = isHere && to.includes(node.id) ? [node.id] : [];
     let left = others.length;
-    const tell = (isLast: boolean): void => this.#host.replicated(node, run, blob, [...holders].sort(byText), isLast);
+    const tell = (isLast: boolean): void =>
+      this.#host.replicated(node, run, blob, [...holders].sort(compareStrings), isLast);
     if (left === 0) return this.#host.after(node, 0, () => tell(true));
     for (const peer of others) {
       this.#give(node, this.#host.at(peer), task, blob, (isTaken) => {
@@ -108,8 +116,8 @@ export class VirtualCopies {
       this.#pass(from, to, () => {
         const view = to.core?.view(to.clock.read(this.#host.nowMs));
         const isExpected = to.program.lacks.includes('sender of a copy')
-          ? view?.keepsWork(task)
-          : view?.takesCopy(task, blob, from.id);
+          ? view?.needsCheckpoints(task)
+          : view?.acceptsCheckpoint(task, blob, from.id);
         const isWanted = isExpected === true && !to.checkpoints.isFull;
         if (isWanted) this.keep(to, task, blob);
         this.#pass(to, from, () => settle(isWanted));

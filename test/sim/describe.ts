@@ -2,7 +2,7 @@ import { type Ballot, describeVersion, type Version } from '../../src/protocol/b
 import { originId } from '../../src/protocol/generation.ts';
 import type { Gossip, Message } from '../../src/protocol/messages.ts';
 import type { Phase, TaskState } from '../../src/protocol/state.ts';
-import { type GenerationId, shortPeer, shortTask } from '../../src/protocol/values/ids.ts';
+import { type GenerationId, shortPeerId, shortTaskId } from '../../src/protocol/values/ids.ts';
 import type { WatchEntry } from '../../src/protocol/watch.ts';
 
 /** Describes a message on one line for logs, transcripts and traces: short, greppable, without secrets. */
@@ -15,70 +15,70 @@ export function describeMessage(message: Message | Gossip): string {
     case 'need-task':
     case 'outcome-ack':
     case 'need-summary':
-      return `${type} ${shortTask(message.task)}`;
+      return `${type} ${shortTaskId(message.task)}`;
     case 'preflight':
     case 'preflight-ok':
     case 'leaving':
       return type;
     case 'prepare':
     case 'release':
-      return `${type} ${shortTask(message.task)}${inGeneration(message.generation)} ${ballotText(message.ballot)}`;
+      return `${type} ${shortTaskId(message.task)}${inGeneration(message.generation)} ${ballotText(message.ballot)}`;
     case 'promise': {
       const found = message.accepted === null ? 'nothing accepted' : acceptedText(message.accepted);
-      return `${type} ${shortTask(message.task)}${inGeneration(message.generation)} ${ballotText(message.ballot)}, ${found}`;
+      return `${type} ${shortTaskId(message.task)}${inGeneration(message.generation)} ${ballotText(message.ballot)}, ${found}`;
     }
     case 'prepare-reject': {
-      const why = message.holder === null ? 'promised higher' : `held by ${shortPeer(message.holder.peer)}`;
-      return `${type} ${shortTask(message.task)} ${ballotText(message.ballot)}, ${why}`;
+      const why = message.holder === null ? 'promised higher' : `held by ${shortPeerId(message.holder.peer)}`;
+      return `${type} ${shortTaskId(message.task)} ${ballotText(message.ballot)}, ${why}`;
     }
     case 'accept': {
       const what = message.value === null ? 'renewal' : stateText(message.value);
-      return `${type} ${shortTask(message.task)}${inGeneration(message.generation)} ${describeVersion(message.version)}, ${what}`;
+      return `${type} ${shortTaskId(message.task)}${inGeneration(message.generation)} ${describeVersion(message.version)}, ${what}`;
     }
     case 'accepted':
-      return `${type} ${shortTask(message.task)}${inGeneration(message.generation)} ${describeVersion(message.version)}`;
+      return `${type} ${shortTaskId(message.task)}${inGeneration(message.generation)} ${describeVersion(message.version)}`;
     case 'committed':
-      return `${type} ${shortTask(message.task)} ${describeVersion(message.version)}`;
+      return `${type} ${shortTaskId(message.task)} ${describeVersion(message.version)}`;
     case 'accept-reject':
-      return `${type} ${shortTask(message.task)} ${describeVersion(message.version)}, ${message.reason}`;
+      return `${type} ${shortTaskId(message.task)} ${describeVersion(message.version)}, ${message.reason}`;
     case 'need-install':
     case 'installed':
-      return `${type} ${shortTask(message.task)}${inGeneration(message.generation)}`;
+      return `${type} ${shortTaskId(message.task)}${inGeneration(message.generation)}`;
     case 'install':
-      return `${type} ${shortTask(message.task)} ${stateText(message.state)}`;
+      return `${type} ${shortTaskId(message.task)} ${stateText(message.state)}`;
     case 'read':
-      return `${type} ${shortTask(message.task)}`;
+      return `${type} ${shortTaskId(message.task)}`;
     case 'read-answer':
-      return `${type} ${shortTask(message.task)} ${stateText(message.state)}`;
+      return `${type} ${shortTaskId(message.task)} ${stateText(message.state)}`;
     case 'call':
     case 'assign':
     case 'report':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}`;
     case 'answer': {
       const { answer } = message;
       const what = answer.type === 'bid' ? `bid ${answer.score.toFixed(2)}` : answer.why.code;
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}, ${what}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${what}`;
     }
     case 'heartbeat':
     case 'progress':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}${message.progress === null ? '' : `, ${message.progress.text}`}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}${message.progress === null ? '' : `, ${message.progress.text}`}`;
     case 'heartbeat-ack':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}, ${message.standing}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.standing}`;
     case 'publish-request':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}, ${message.step} ${message.commit.slice(0, 8)}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.step} ${message.commit.slice(0, 8)}`;
     case 'publish-grant':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}, ${message.validMs} ms`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.validMs} ms`;
     case 'outcome':
-      return `${type} ${shortTask(message.task)} attempt ${message.attempt}, ${message.outcome.type}`;
+      return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.outcome.type}`;
     case 'note':
-      return `${type} ${shortTask(message.task)} ${message.note.key}`;
+      return `${type} ${shortTaskId(message.task)} ${message.note.key}`;
     case 'note-answer':
-      return `${type} ${shortTask(message.task)}, ${message.result}`;
+      return `${type} ${shortTaskId(message.task)}, ${message.result}`;
     case 'cancel':
     case 'take':
-      return `${type} ${shortTask(message.task)}`;
+      return `${type} ${shortTaskId(message.task)}`;
     case 'cancel-answer':
-      return `${type} ${shortTask(message.task)}, ${message.result}`;
+      return `${type} ${shortTaskId(message.task)}, ${message.result}`;
     case 'sync-root':
     case 'sync-buckets':
       return type;
@@ -86,7 +86,7 @@ export function describeMessage(message: Message | Gossip): string {
       return `${type} ${message.entries.length}`;
     case 'summary': {
       const { task, version, state } = message.summary;
-      return `${type} ${shortTask(task)} ${describeVersion(version)}, ${stateText(state)}`;
+      return `${type} ${shortTaskId(task)} ${describeVersion(version)}, ${stateText(state)}`;
     }
     case 'watch':
       return `${type} ${watchText(message.entry)}`;
@@ -97,15 +97,15 @@ export function describeMessage(message: Message | Gossip): string {
     case 'members':
       return `${type} ${message.members.length}${message.key === null ? '' : ', with the key'}`;
     case 'incompatible-peer':
-      return `${type} ${shortPeer(message.peer)}`;
+      return `${type} ${shortPeerId(message.peer)}`;
     case 'tombstone':
-      return `${type} ${shortTask(message.tombstone.task)}, ${message.tombstone.end.name}`;
+      return `${type} ${shortTaskId(message.tombstone.task)}, ${message.tombstone.end.name}`;
     case 'submit':
       return `${type} ${message.draft.key}`;
     case 'submit-answer':
       return `${type} ${message.reply.type}`;
     case 'log-query':
-      return `${type} ${shortTask(message.task)}`;
+      return `${type} ${shortTaskId(message.task)}`;
     case 'log-piece':
       return type;
     case 'advert':
@@ -121,14 +121,14 @@ export function stateText({ phase, generation, moved }: TaskState): string {
 
 const phaseText = (phase: Phase): string =>
   phase.name === 'assigned' || phase.name === 'publishing'
-    ? `${phase.name} ${phase.attempt} to ${shortPeer(phase.worker)}`
+    ? `${phase.name} ${phase.attempt} to ${shortPeerId(phase.worker)}`
     : phase.name;
 
 const acceptedText = ({ version, value }: { readonly version: Version; readonly value: TaskState }): string =>
   `${describeVersion(version)} ${stateText(value)}`;
 
 const watchText = ({ key, edit, watch }: WatchEntry): string =>
-  `${key} ${edit.count}.${shortPeer(edit.by)}${watch === null ? ' removed' : ''}`;
+  `${key} ${edit.count}.${shortPeerId(edit.by)}${watch === null ? ' removed' : ''}`;
 
 const inGeneration = (id: GenerationId): string => (id === originId ? '' : `/${id.slice(0, 4)}`);
-const ballotText = ({ number, peer, incarnation }: Ballot): string => `${number}.${shortPeer(peer)}.${incarnation}`;
+const ballotText = ({ number, peer, incarnation }: Ballot): string => `${number}.${shortPeerId(peer)}.${incarnation}`;

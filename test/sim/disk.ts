@@ -1,15 +1,15 @@
 import type {
   DurableRecord,
-  Stored,
   StoredKnowledge,
   StoredPeer,
   StoredQuota,
   StoredRegister,
+  StoredState,
 } from '../../src/peer/core/step/stored.ts';
 import { originId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
-import { byText, type GenerationId, type PeerId, type TaskId } from '../../src/protocol/values/ids.ts';
+import { compareStrings, type GenerationId, type PeerId, type TaskId } from '../../src/protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
 
 /**
@@ -89,12 +89,12 @@ export class DiskImage {
     }
   }
 
-  load(): { readonly stored: Stored; readonly records: readonly SignedRecord[] } {
-    const stored: Stored = {
+  load(): { readonly stored: StoredState; readonly records: readonly SignedRecord[] } {
+    const stored: StoredState = {
       tasks: sorted(this.#tasks).map(([task, record]) => ({ task, record })),
       registers: sorted(this.#registers).map(([, { task, register }]) => ({ task, register })),
       knowledge: sorted(this.#knowledge).map(([task, knowledge]) => ({ task, knowledge })),
-      submissions: [...this.#submissions].sort(byText),
+      submissions: [...this.#submissions].sort(compareStrings),
       peers: sorted(this.#peers).map(([, peer]) => peer),
       spend: [...this.#spend].map(([day, usd]) => ({ day, usd })),
       quotas: sorted(this.#quotas).map(([executor, quota]) => ({ executor, quota })),
@@ -109,7 +109,7 @@ const keyOf = (task: TaskId, generation: GenerationId = originId): string =>
   generation === originId ? task : `${task}.${generation}`;
 
 const sorted = <K extends string, V>(map: ReadonlyMap<K, V>): readonly (readonly [K, V])[] =>
-  [...map].sort(([a], [b]) => byText(a, b));
+  [...map].sort(([a], [b]) => compareStrings(a, b));
 
 function withoutKind({ kind: _, ...peer }: Extract<DurableRecord, { kind: 'peer' }>): StoredPeer {
   return peer;

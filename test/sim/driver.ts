@@ -90,7 +90,7 @@ export class Driver {
     const core = new node.program.Core(configOf(node, this.#parts), stored, records.map(opened), this.now(node));
     node.boot(core);
     this.changed(node, 'started', leases);
-    const removed = node.checkpoints.sweep((task) => core.view(this.now(node)).keepsWork(task));
+    const removed = node.checkpoints.sweep((task) => core.view(this.now(node)).needsCheckpoints(task));
     for (const task of removed) this.#noteRemoved(node, task);
     this.#perform(node, core.start(this.now(node)));
     this.network.connect(node.id);
@@ -166,7 +166,7 @@ export class Driver {
       : core
           .view(now)
           .tasks()
-          .filter(({ task }) => core.leads(task.id, now)).length;
+          .filter(({ task }) => core.isLeaderOf(task.id, now)).length;
   }
 
   get nowMs(): number {
@@ -189,12 +189,12 @@ export class Driver {
    * believe that they lead.
    */
   #noteBelief(node: Node, task: TaskId): void {
-    if (node.core?.leads(task, this.now(node)) !== true) return;
+    if (node.core?.isLeaderOf(task, this.now(node)) !== true) return;
     this.observe({ at: this.nowMs, peer: node.name, type: 'leads', task, leaders: this.#leaders(task) });
   }
 
   #leaders(task: TaskId): readonly string[] {
-    return this.#nodes.filter((node) => node.core?.leads(task, this.now(node)) === true).map(({ name }) => name);
+    return this.#nodes.filter((node) => node.core?.isLeaderOf(task, this.now(node)) === true).map(({ name }) => name);
   }
 
   #perform(node: Node, effects: readonly Effect[]): void {

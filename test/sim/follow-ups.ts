@@ -1,5 +1,5 @@
 import type { OpenPull } from '../../src/github/follow-up/open-pull.ts';
-import { needOf, sourceOf } from '../../src/github/follow-up/pull-to-task.ts';
+import { findNeed, toPullSource } from '../../src/github/follow-up/pull-to-task.ts';
 import { draftOf, type Task } from '../../src/protocol/record.ts';
 import { isTerminal } from '../../src/protocol/state.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
@@ -64,18 +64,24 @@ export class FollowUps implements Observer {
     const first = this.#world.task(name, opener);
     if (first === null || !isTerminal(first.state)) return;
     const facts = this.#factsOf(pull, first.task);
-    const need = needOf(facts, {
+    const need = findNeed(facts, {
       now: wallMs(Math.round(this.#world.nowMs)),
-      renewed: (key) => key,
-      isAnswered: (key) => this.#isKnown(name, key),
+      effectiveKey: (key) => key,
+      isHandled: (key) => this.#isKnown(name, key),
       hasReply: () => false,
-      mayAsk: () => true,
-      redCommits: 0,
+      canRequestWork: () => true,
+      checkFixCount: 0,
     });
     if (need === null) return;
     const { key } = need;
     this.#keys.set(pull.number, new Set([...(this.#keys.get(pull.number) ?? []), key]));
-    const draft = { ...draftOf(first.task), key, title: 'Follow up', source: sourceOf(facts, need), base: facts.base };
+    const draft = {
+      ...draftOf(first.task),
+      key,
+      title: 'Follow up',
+      source: toPullSource(facts, need),
+      base: facts.base,
+    };
     this.#world.command(name, { type: 'submit', draft, again: false });
   }
 
@@ -107,10 +113,10 @@ export class FollowUps implements Observer {
         isMergeable: true,
         reviews: [],
         decision: null,
-        askedReviewers: 0,
+        pendingReviewerCount: 0,
         isBehind: false,
       },
-      checks: [{ name: 'test', state, url: null, job: null, run: null, says: '' }],
+      checks: [{ name: 'test', state, url: null, job: null, run: null, outputText: '' }],
       comments: comments.map(({ id, thread, at, by }) => ({
         ...{ id, thread, at: wallMs(Math.round(at)), editedAt: wallMs(Math.round(at)), by: 'rev' },
         ...{ path: 'a.ts', place: 'line 1', hunk: '' },

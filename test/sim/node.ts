@@ -1,6 +1,6 @@
 import type { Core } from '../../src/peer/core/core.ts';
 import type { MeshState } from '../../src/peer/core/step/io.ts';
-import { SleepWatch } from '../../src/peer/sleep.ts';
+import { SleepDetector } from '../../src/peer/sleep.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
 import type { Now, PeerId, RunId } from '../../src/protocol/values/ids.ts';
@@ -43,7 +43,7 @@ export class Node {
   leaving = false;
   /** The cut that isolates the PC while it sleeps. */
   sleepCut: Cut | null = null;
-  #sleepWatch = new SleepWatch();
+  #sleepWatch = new SleepDetector();
   /** Inputs that wait until a stopped process continues. */
   #held: (() => void)[] = [];
 
@@ -63,7 +63,7 @@ export class Node {
 
   boot(core: Core): void {
     this.core = core;
-    this.#sleepWatch = new SleepWatch();
+    this.#sleepWatch = new SleepDetector();
   }
 
   /** Drops the memory and everything that was not synced. */
@@ -89,6 +89,6 @@ export class Node {
 
   /** How long this PC has slept since the last call, as its own driver would notice. */
   lostMs(now: Now): number {
-    return this.#sleepWatch.look(now);
+    return this.#sleepWatch.check(now);
   }
 }

@@ -1,6 +1,6 @@
 import type { Input } from '../../src/peer/core/step/io.ts';
-import { type Member, openMember, type SignedMember } from '../../src/protocol/mesh/member.ts';
-import { openTask, type SignedRecord, type Task } from '../../src/protocol/record.ts';
+import { type Member, type SignedMember, verifyMember } from '../../src/protocol/mesh/member.ts';
+import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import type { Outgoing } from './records.ts';
 
@@ -15,14 +15,14 @@ const known = new WeakMap<SignedRecord, Task>();
 export function opened(record: SignedRecord): Task {
   const before = known.get(record);
   if (before !== undefined) return before;
-  const task = openTask(record, () => true);
+  const task = verifyTask(record, () => true);
   if ('invalid' in task) throw new Error(task.invalid);
   known.set(record, task);
   return task;
 }
 
 export const openedMembers = (signed: readonly SignedMember[]): readonly Member[] =>
-  signed.flatMap((one) => openMember(one, () => true, aboutNow) ?? []);
+  signed.flatMap((one) => verifyMember(one, () => true, aboutNow) ?? []);
 
 /** What a heartbeat says is decoded anew each time: code that compares it by reference must not work here either. */
 export function receivedOf(message: Outgoing): Incoming {

@@ -1,6 +1,6 @@
 import type { Command } from '../../src/peer/core/step/io.ts';
 import type { Job } from '../../src/protocol/agent.ts';
-import type { Draft, Repository, Source } from '../../src/protocol/record.ts';
+import type { Draft, Repository, TaskSource } from '../../src/protocol/record.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { Priorities } from '../../src/protocol/values/names.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
@@ -162,7 +162,7 @@ export class People implements Observer {
       ? { type: 'git', url: `https://git.test/${name}.git` }
       : { type: 'github', owner: 'acme', name };
     const url = `https://forge.test/acme/${name}/issues/${number}`;
-    const source: Source = isPlain ? { type: 'prompt' } : { type: 'issue', number, url, author: 'ann', labels: [] };
+    const source: TaskSource = isPlain ? { type: 'prompt' } : { type: 'issue', number, url, author: 'ann', labels: [] };
     return {
       key: isPlain ? promptKey(`${number}`) : (`github:acme/${name}#${number}` as TaskKey),
       title: `Task ${number}`,

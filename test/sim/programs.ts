@@ -7,9 +7,9 @@ import type { AgentReport } from '../../src/protocol/agent.ts';
 import { decodeFrame, decodeGossip, decodeHello } from '../../src/protocol/codec.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
 import type { Gossip } from '../../src/protocol/messages.ts';
-import { openTask, type SignedRecord, type Task } from '../../src/protocol/record.ts';
+import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
-import { fromBytes, toBytes } from '../../src/protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
 import type { Release } from '../support/other-programs.ts';
 import { aboutNow, type Incoming, openedMembers } from './opened.ts';
@@ -23,14 +23,22 @@ export interface Program {
   readonly decodeFrame: typeof decodeFrame;
   readonly decodeGossip: typeof decodeGossip;
   readonly decodeHello: typeof decodeHello;
-  readonly openTask: typeof openTask;
+  readonly openTask: typeof verifyTask;
   /** What it makes of an agent's report. */
   readonly report?: (report: AgentReport) => AgentReport;
   /** Inputs, commands and checks that it does not have. */
   readonly lacks: readonly string[];
 }
 
-export const today: Program = { Core, toBytes, decodeFrame, decodeGossip, decodeHello, openTask, lacks: [] };
+export const today: Program = {
+  Core,
+  toBytes: encodeCbor,
+  decodeFrame,
+  decodeGossip,
+  decodeHello,
+  openTask: verifyTask,
+  lacks: [],
+};
 
 const loaded = new Map<OtherVersion, Program>();
 
@@ -57,7 +65,7 @@ async function released(release: Release): Promise<Program> {
   const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts'].map(
     (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
   );
-  return Object.assign({ toBytes, lacks: lacking[release] }, ...(await Promise.all(parts)));
+  return Object.assign({ toBytes: encodeCbor, lacks: lacking[release] }, ...(await Promise.all(parts)));
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -69,7 +77,7 @@ const later: Program = {
   ...today,
   report: (report) => (report.type === 'failed' && !report.final ? { ...report, reason: postponed } : report),
   toBytes: (value) =>
-    toBytes(
+    encodeCbor(
       changed(value, (one) => (one.reason === postponed && one.type === 'failed' ? { ...one, type: postponed } : one)),
     ),
   decodeFrame: (bytes, now) => decodeFrame(fromLater(bytes), now),
@@ -77,7 +85,7 @@ const later: Program = {
 };
 
 const fromLater = (bytes: Uint8Array): Uint8Array =>
-  toBytes(changed(fromBytes(bytes), (one) => (one.type === postponed ? { ...one, type: 'failed' } : one)));
+  encodeCbor(changed(decodeCbor(bytes), (one) => (one.type === postponed ? { ...one, type: 'failed' } : one)));
 
 /** Applies a change to every object in a value, from the outside in. */
 function changed(value: unknown, change: (value: Fields) => Fields): unknown {

@@ -1,5 +1,5 @@
 import { majorityOf } from '../../src/election/majority.ts';
-import { type Generation, originOf } from '../../src/protocol/generation.ts';
+import { type Generation, originGenerationOf } from '../../src/protocol/generation.ts';
 import type { PeerId, TaskId } from '../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from './observation.ts';
 import type { IdOf } from './oracles/oracle.ts';
@@ -45,7 +45,7 @@ export class Reach implements Observer {
         this.#cuts.delete(observation.id);
         return;
       case 'record':
-        return this.#note(observation.task.id, originOf(observation.task));
+        return this.#note(observation.task.id, originGenerationOf(observation.task));
       case 'generation':
         return this.#note(observation.task, observation.generation);
       default:

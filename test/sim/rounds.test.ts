@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Reply } from '../../src/peer/core/step/io.ts';
 import { signTask, type Task } from '../../src/protocol/record.ts';
-import { assign, type End, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
+import { assign, endAttempt, initialState, type TaskState, type TerminalPhase } from '../../src/protocol/state.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import { type PeerId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
@@ -37,7 +37,7 @@ const shown = (peer: string, state: TaskState): Observation => ({
   task: first.id,
   state,
 });
-const pruned = (peer: string, end: End): Observation => {
+const pruned = (peer: string, end: TerminalPhase): Observation => {
   const tombstone: Tombstone = { ...messages.tombstone.tombstone, task: first.id, key, round: 1, end };
   return { at: 2, peer, type: 'pruned', tombstone };
 };
@@ -71,7 +71,7 @@ describe('I8 (what a person was told stays true) for the rounds of a key', () =>
   });
 
   it('is violated by a tombstone that contradicts a result shown before', () => {
-    const cancelled: End = { name: 'cancelled', reason: 'enough', duplicateOf: null };
+    const cancelled: TerminalPhase = { name: 'cancelled', reason: 'enough', duplicateOf: null };
     expect(found(...known, shown('ada', done), pruned('bea', cancelled))).toEqual(['I8']);
     expect(found(...known, shown('ada', done), pruned('bea', { name: 'done', result }))).toEqual([]);
   });

@@ -1,4 +1,4 @@
-import { advertsPerSecond } from '../../src/peer/core/mesh/membership.ts';
+import { maxAdvertsPerSecond } from '../../src/peer/core/mesh/membership.ts';
 import type { Phase } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
@@ -35,7 +35,7 @@ const restMs = 10_000;
 /** By then the peers of a calm mesh have found each other. */
 const metMs = 5_000;
 /** Idle traffic is measured for this long, or for one advert of each peer: in a large mesh, those are rare. */
-const idleMs = 8 * defaultTiming.advertEveryMs;
+const idleMs = 8 * defaultTiming.advertIntervalMs;
 
 /** Time for leases, grants and lost electors, and for data that only sync delivers. */
 const recoveryMs = 3 * 60_000;
@@ -358,7 +358,7 @@ class Run {
       return null;
     }
     // After the same time, each peer has sent the same number of adverts.
-    const roundMs = Math.max(defaultTiming.advertEveryMs, ((names.length - 1) * 1_000) / advertsPerSecond);
+    const roundMs = Math.max(defaultTiming.advertIntervalMs, ((names.length - 1) * 1_000) / maxAdvertsPerSecond);
     const rounds = Math.ceil((this.#world.nowMs - metMs) / roundMs);
     this.#world.runFor(metMs + rounds * roundMs - this.#world.nowMs);
     const before = traffic.total();

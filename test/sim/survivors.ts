@@ -1,5 +1,5 @@
 import { majorityOf } from '../../src/election/majority.ts';
-import { compareGenerations, type Generation, originOf } from '../../src/protocol/generation.ts';
+import { compareGenerations, type Generation, originGenerationOf } from '../../src/protocol/generation.ts';
 import type { PeerId, TaskId } from '../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from './observation.ts';
 import type { Random } from './random.ts';
@@ -21,7 +21,7 @@ export class Survivors implements Observer {
   readonly #electorates = new Map<TaskId, readonly Generation[]>();
 
   see(observation: Observation): void {
-    if (observation.type === 'record') this.#add(observation.task.id, originOf(observation.task));
+    if (observation.type === 'record') this.#add(observation.task.id, originGenerationOf(observation.task));
     if (observation.type !== 'register') return;
     const { initial, accepted } = observation.register;
     for (const generation of [initial?.generation, accepted?.value.moved])

@@ -10,7 +10,7 @@ import type {
 } from '../../src/peer/core/step/io.ts';
 import type { Round } from '../../src/peer/core/tasks/rounds.ts';
 import type { View } from '../../src/peer/core/view.ts';
-import type { AgentReport, Fate, Job } from '../../src/protocol/agent.ts';
+import type { AgentReport, Job, RetentionStatus } from '../../src/protocol/agent.ts';
 import type { Advert } from '../../src/protocol/mesh/hello.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import type { Phase } from '../../src/protocol/state.ts';
@@ -302,7 +302,7 @@ export class World implements Records {
     return this.#view(name)?.rounds(key) ?? [];
   }
 
-  fate(name: string, id: TaskId): Fate | null {
+  fate(name: string, id: TaskId): RetentionStatus | null {
     return this.#view(name)?.fate(id) ?? null;
   }
 

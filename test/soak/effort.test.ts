@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { requiresOf } from '../../src/agents/intake/classify/requires.ts';
+import { inferRequirements } from '../../src/agents/intake/classify/requires.ts';
 import { visibleText } from '../../src/github/issue-text.ts';
-import { peerLineIn } from '../../src/github/watch/peer-lines.ts';
+import { parsePeerCommand } from '../../src/github/watch/peer-lines.ts';
 import { effortFor } from './effort.ts';
 
 /** As long as GitHub allows for an issue. A pattern that backtracks would take minutes. */
@@ -10,13 +10,13 @@ const longText = (part: string): string => part.repeat(65_000 / part.length);
 it.each([' ', '\u00a0', '\n', '\n ', '<!--', '> ', 'css docker ', '`', 'at ', '00:'])(
   'the specialties are found quickly in a text of %j',
   (part) => {
-    const classify = (text: string) => requiresOf({ title: text.slice(0, 500), text, labels: [] });
+    const classify = (text: string) => inferRequirements({ title: text.slice(0, 500), text, labels: [] });
     expect(effortFor(longText(part), classify)).toBeLessThan(500);
   },
 );
 
 it.each(['> ', '**a_ ', '[a](', '- a\n'])('a command is found quickly in a comment of %j', (part) => {
-  expect(effortFor(longText(part), (comment) => peerLineIn(`${comment}\n/peer`, () => true))).toBeLessThan(500);
+  expect(effortFor(longText(part), (comment) => parsePeerCommand(`${comment}\n/peer`, () => true))).toBeLessThan(500);
 });
 
 it.each(['[', '[a](', '*a_ ', '<a ', '<!--', '> ', '[^a]', '${', '$a{', '$a{}$'])(

@@ -7,12 +7,12 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { getHeapSpaceStatistics } from 'node:v8';
 import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
-import { openCostBook } from '../../src/daemon/cost-book.ts';
-import { notifyPeople } from '../../src/daemon/notify/notify-people.ts';
-import { openSelf } from '../../src/daemon/open-self.ts';
+import { openCostLedger } from '../../src/daemon/cost-book.ts';
+import { startNotifier } from '../../src/daemon/notify/notify-people.ts';
+import { openPeerState } from '../../src/daemon/open-self.ts';
 import { releaseMemory } from '../../src/daemon/release-memory.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { noExtras } from '../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { serveControl } from '../../src/peer/control/server.ts';
 import { openHome } from '../../src/peer/home/home.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
@@ -60,7 +60,7 @@ const end = (error: unknown): void => {
 };
 
 const home = await openHome({ PEER_HOME: options.home });
-const { identity, store, restored } = await openSelf(home, (_, event, facts) => console.error(event, facts));
+const { identity, store, restored } = await openPeerState(home, (_, event, facts) => console.error(event, facts));
 const service = await startPeer({
   ...{ identity, store, restored, role: 'peer', name: options.name, version: '0.0.0', host: 'soak' as HostId },
   mesh: { name: 'year' },
@@ -79,9 +79,9 @@ const service = await startPeer({
   log: () => {},
   onFatal: end,
 });
-const book = await openCostBook(service, { path: home.costs, log: () => {} });
-await notifyPeople(service, { path: home.told, channels: { desktop: null, own: null }, log: () => {} });
-await serveControl(service, socketPath(home), () => {}, { ...noExtras, costs: book.rows });
+const book = await openCostLedger(service, { path: home.costs, log: () => {} });
+await startNotifier(service, { path: home.told, channels: { desktop: null, own: null }, log: () => {} });
+await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, costs: book.rows });
 
 const ended = new Map<TaskId, () => void>();
 const isOver = (task: TaskId): boolean => ['done', 'settled', 'failed'].includes(service.view().fate(task));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { frugal } from '../../src/daemon/program/start-again.ts';
+import { lowMemorySettings } from '../../src/daemon/program/start-again.ts';
 import { runCli } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
 import { waitFor } from '../support/wait.ts';
@@ -47,8 +47,8 @@ class Pc {
     const options: SoakPeerOptions = { ...this.#options, home: this.home };
     const program = fileURLToPath(new URL('peer.ts', import.meta.url));
     const child = fork(program, [JSON.stringify(options)], {
-      execArgv: [frugal.option],
-      env: { ...process.env, ...frugal.env },
+      execArgv: [lowMemorySettings.option],
+      env: { ...process.env, ...lowMemorySettings.env },
     });
     this.#last = {};
     child.on('message', (message: FromSoakPeer) => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { inviteCode } from '../../src/peer/home/join-code.ts';
+import { encodeKeyJoinCode } from '../../src/peer/home/join-code.ts';
 import { findLeaks, secretsOf } from './leaks.ts';
 import { OwnProcesses } from './own-processes.ts';
 import { git, makeBareRepository } from './repository.ts';
@@ -73,7 +73,7 @@ const plants: readonly (readonly [leak: string, plant: () => unknown])[] = [
     'mesh.json in alpha/2.log',
     () => {
       const mesh = { name: 'home', key: Buffer.from(meshKey, 'hex'), addresses: [] };
-      writeFileSync(join(home, '2.log'), `run peer join ${inviteCode(mesh)}`);
+      writeFileSync(join(home, '2.log'), `run peer join ${encodeKeyJoinCode(mesh)}`);
     },
   ],
   ['api-token in beta', () => writeFileSync(join(folder, 'beta'), 'the token of the API')],

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { createVerify, type Identity, temporaryIdentity } from '../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify, type Identity } from '../../src/peer/home/identity.ts';
 import type { MemberLimit } from '../../src/peer/rate-limiter.ts';
-import { restore } from '../../src/peer/restore.ts';
+import { restoreState } from '../../src/peer/restore.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 import { type PeerOptions, startPeer } from '../../src/peer/start.ts';
 import type { Timing } from '../../src/protocol/timing.ts';
@@ -39,9 +39,9 @@ const agentsThatFail = (until: Promise<void>): ReturnType<PeerOptions['agents']>
   start: (_job, report) =>
     void until.then(() => setImmediate(() => report({ type: 'failed', reason: 'no way', final: true, costUsd: null }))),
   publish: () => {},
-  tell: () => {},
+  deliverNote: () => {},
   stop: () => {},
-  ended: () => {},
+  onTaskEnded: () => {},
   aptitude: () => ({ noAccess: null, warm: false }),
   readLog: async () => ({ unavailable: 'there is none' }),
   close: async () => {},
@@ -68,13 +68,13 @@ export class LocalMesh implements AsyncDisposable {
   }
 
   async pc(name: string): Promise<Pc> {
-    return { name, identity: await temporaryIdentity(), disk: new MemoryDisk() };
+    return { name, identity: await createTemporaryIdentity(), disk: new MemoryDisk() };
   }
 
   async start(
     { name, identity, disk, sync }: Pc,
     timing: Partial<Timing> = {},
-    allowance?: MemberLimit,
+    rateLimit?: MemberLimit,
   ): Promise<LocalPeer> {
     const lines: Line[] = [];
     const network = this.hub.network(identity.peer);
@@ -92,9 +92,9 @@ export class LocalMesh implements AsyncDisposable {
       executor: { name: 'script' },
       network,
       timing,
-      ...(allowance && { allowance }),
+      ...(rateLimit && { rateLimit }),
       store,
-      restored: await restore(store, verify),
+      restored: await restoreState(store, verify),
       agents: () => this.#agents,
       checkpoints: new CheckpointFolder(join(this.#folder, name)),
       log: (level, event, { task, story }) => void lines.push({ level, event, task, story }),

@@ -124,7 +124,7 @@ export class MemoryNetwork implements Network {
     this.hub.meet(this.self, peer);
   }
 
-  dismiss(peer: PeerId): void {
+  disconnect(peer: PeerId): void {
     this.links.get(peer)?.to.unlink(this.self);
     this.unlink(peer);
   }

@@ -1,14 +1,14 @@
 import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
 import {
   type BatchOperation,
-  type Counts,
   countsOperation,
-  operationsOf,
+  quarantineOperations,
   readContents,
-  setAside,
+  recordToOperations,
+  type StoreCounts,
 } from '../../src/peer/store/format.ts';
 import { type Store, type StoreContents, StoreError } from '../../src/peer/store/store.ts';
-import { byText } from '../../src/protocol/values/ids.ts';
+import { compareStrings } from '../../src/protocol/values/ids.ts';
 
 /** What survives a crash: the synced bytes, and the owner of the lock. */
 export class MemoryDisk {
@@ -27,7 +27,7 @@ export class MemoryStore implements Store {
   private readonly disk: MemoryDisk;
   private readonly sync: Sync;
   private last: Promise<void> = Promise.resolve();
-  private counts: Counts = { starts: 0, writes: 0 };
+  private counts: StoreCounts = { starts: 0, writes: 0 };
 
   constructor(disk: MemoryDisk, sync: Sync = () => Promise.resolve()) {
     this.disk = disk;
@@ -37,7 +37,7 @@ export class MemoryStore implements Store {
   async open(): Promise<StoreContents> {
     if (this.disk.holder !== null) throw new StoreError('locked', 'memory', 'another store has this disk open');
     this.disk.holder = this;
-    const sorted = [...this.disk.entries].sort(([a], [b]) => byText(a, b));
+    const sorted = [...this.disk.entries].sort(([a], [b]) => compareStrings(a, b));
     const { stored, unreadable, counts } = await readContents('memory', each(sorted));
     this.counts = counts;
     return { stored, unreadable, loss: null };
@@ -45,19 +45,19 @@ export class MemoryStore implements Store {
 
   async begin(aside: readonly string[]): Promise<number> {
     const starts = this.counts.starts + 1;
-    const moved = aside.flatMap((key) => setAside(key, this.disk.entries.get(key)));
+    const moved = aside.flatMap((key) => quarantineOperations(key, this.disk.entries.get(key)));
     await this.apply([...moved, countsOperation({ starts, writes: starts })]);
     return starts;
   }
 
   async write(records: readonly DurableRecord[]): Promise<void> {
-    const operations = records.flatMap(operationsOf);
+    const operations = records.flatMap(recordToOperations);
     this.last = this.last.then(() => this.apply(operations));
     return this.last;
   }
 
   /** Keeps no old values. */
-  shrink(): Promise<void> {
+  compact(): Promise<void> {
     return Promise.resolve();
   }
 

@@ -136,7 +136,7 @@ export class PeerProcess {
 
   /** Takes the answer as it is: that of another version may lack new fields. */
   #ask<T>(path: string): Promise<T> {
-    return this.#control().ask(path, z.custom<T>());
+    return this.#control().requestJson(path, z.custom<T>());
   }
 
   /** The task as this peer sees it, as soon as the condition is true. */

@@ -1,8 +1,13 @@
 import type { Stream } from '@libp2p/interface';
 import { afterEach, beforeEach, vi } from 'vitest';
 import { Link } from '../../src/peer/network/streams/link.ts';
-import { Neighbour, type NeighbourHost, type Probe, type Route } from '../../src/peer/network/streams/neighbour.ts';
-import type { Standing } from '../../src/protocol/mesh/member.ts';
+import {
+  Neighbour,
+  type NeighbourHost,
+  type PeerProbeResult,
+  type Route,
+} from '../../src/peer/network/streams/neighbour.ts';
+import type { MembershipStatus } from '../../src/protocol/mesh/member.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { Recorder } from '../contracts/network.ts';
 import { streamPair } from './stream-pair.ts';
@@ -28,14 +33,14 @@ export class Bench implements NeighbourHost {
   /** Whether the best connection is direct. */
   direct = true;
   relayedClosed = 0;
-  found: Probe = 'stopped';
+  found: PeerProbeResult = 'stopped';
 
   constructor(self: PeerId) {
     this.self = self;
     this.neighbour = new Neighbour(other, this);
   }
 
-  standing(): Standing {
+  standing(): MembershipStatus {
     return 'member';
   }
 
@@ -43,7 +48,7 @@ export class Bench implements NeighbourHost {
     return this.connections > 0;
   }
 
-  hasDirect(): boolean {
+  hasDirectConnection(): boolean {
     return this.direct && this.isConnected();
   }
 
@@ -57,17 +62,17 @@ export class Bench implements NeighbourHost {
     this.relayedClosed += 1;
   }
 
-  ended(): void {}
+  onPeerExited(): void {}
 
-  seek(): void {
+  requestDial(): void {
     this.calls.push('seek');
   }
 
-  hold(_peer: PeerId, forMs: number): void {
+  suspendDialing(_peer: PeerId, forMs: number): void {
     this.holds.push(forMs / 60_000);
   }
 
-  abandon(): void {
+  abortConnections(): void {
     this.calls.push('abandon');
     this.connections = 0;
   }
@@ -76,17 +81,17 @@ export class Bench implements NeighbourHost {
     return [];
   }
 
-  async probe(): Promise<Probe> {
+  async probe(): Promise<PeerProbeResult> {
     this.calls.push('probe');
     // A probe is a connection like any other while it lasts.
-    if (this.found === 'answers') this.neighbour.connected();
+    if (this.found === 'answers') this.neighbour.onConnected();
     return this.found;
   }
 
   /** Makes the neighbour open a stream. Returns its far end. */
   receiveStream(): Stream {
     const [stream, far] = streamPair();
-    this.neighbour.incoming({ stream, direct: this.direct });
+    this.neighbour.onIncomingStream({ stream, direct: this.direct });
     return far;
   }
 }

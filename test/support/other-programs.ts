@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { protocols } from '../../src/protocol/mesh/hello.ts';
+import { supportedProtocols } from '../../src/protocol/mesh/hello.ts';
 
 /**
  * The versions that people may still run, or have data from. Later versions must open their state folders and work with
@@ -66,15 +66,15 @@ export const releasedFolder = (release: Release): string => dirname(dirname(rele
 
 /** Returns the path of a `peer` that has only the protocol changed: it speaks the next one, and no other. */
 export function nextProgram(): string {
-  const next = protocols.highest + 1;
-  const edit = [/(?<=const protocols: Protocols = ).*/, `{ lowest: ${next}, highest: ${next} };`] as const;
+  const next = supportedProtocols.highest + 1;
+  const edit = [/(?<=const supportedProtocols: ProtocolRange = ).*/, `{ lowest: ${next}, highest: ${next} };`] as const;
   return changedProgram('next-protocol', 'src/protocol/mesh/hello.ts', ...edit);
 }
 
 /** Returns the path of a `peer` whose attempts end in a way that this program does not know. */
 export function laterProgram(): string {
   const outcome = "{ ...message.outcome, type: 'postponed' }";
-  const sent = `toBytes(message.type === 'outcome' ? { ...message, outcome: ${outcome} } : message);`;
+  const sent = `encodeCbor(message.type === 'outcome' ? { ...message, outcome: ${outcome} } : message);`;
   return changedProgram('later-outcome', 'src/protocol/codec.ts', /(?<=const encodeMessage = .*=> ).*/, sent);
 }
 
@@ -84,12 +84,12 @@ export function laterProgram(): string {
  */
 export function countingProgram(): string {
   const counted = `
-    const greedy = taken.filter(([source]) => this.#isGreedy(source)).length;
-    const line = greedy + ' ' + (taken.length - greedy) + '\\n';
-    if (greedy > 0 && greedy < taken.length)
+    const greedy = batch.filter(([source]) => this.#isGreedy(source)).length;
+    const line = greedy + ' ' + (batch.length - greedy) + '\\n';
+    if (greedy > 0 && greedy < batch.length)
       process.getBuiltinModule('node:fs').appendFileSync(process.env.PEER_HOME + '/turns', line);
-    return taken;`;
-  return changedProgram('counting', 'src/peer/lanes.ts', /return taken;/, counted);
+    return batch;`;
+  return changedProgram('counting', 'src/peer/lanes.ts', /return batch;/, counted);
 }
 
 function changedProgram(name: string, path: string, find: RegExp, replacement: string): string {

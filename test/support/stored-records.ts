@@ -1,14 +1,14 @@
 import {
   type DurableRecord,
-  emptyStored,
-  type Stored,
+  emptyStoredState,
   type StoredKnowledge,
   type StoredQuota,
   type StoredRegister,
+  type StoredState,
 } from '../../src/peer/core/step/stored.ts';
 import { originId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
-import { assign, initialState, succeed } from '../../src/protocol/state.ts';
+import { assign, enterGeneration, initialState } from '../../src/protocol/state.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import {
   type CommitId,
@@ -79,11 +79,11 @@ export const someWatch: WatchEntry = {
   watch: { owner: 'Ann', name: 'greeter', label: 'peer', since: wallMs(1_000), bots: [], budgetUsd: null },
 };
 
-export const nothing: Stored = emptyStored();
+export const nothing: StoredState = emptyStoredState();
 
 /** The register of the task's next generation. */
 export const movedRegister = (id: GenerationId): StoredRegister => ({
-  initial: succeed(initialState, { number: 1, id, electorate: [peerA, peerB], forced: false }),
+  initial: enterGeneration(initialState, { number: 1, id, electorate: [peerA, peerB], forced: false }),
   promised: null,
   accepted: null,
 });

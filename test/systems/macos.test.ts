@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { caseRenames } from '../../src/git/commit/staging/case-renames.ts';
+import { findCaseRenames } from '../../src/git/commit/staging/case-renames.ts';
 import { LanSocket } from '../../src/peer/network/discovery/multicast.ts';
-import { problemText, withoutEffects } from '../../src/peer/problems.ts';
+import { dropSecondaryObstacles, formatProblem } from '../../src/peer/problems.ts';
 import { WriteCount } from '../../src/peer/store/write-count.ts';
 import { openInputPipe } from '../../src/sandbox/processes/input-pipe.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
@@ -38,7 +38,7 @@ it.each([
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, '');
   }
-  expect(Object.fromEntries(await caseRenames(folder.path, tracked))).toEqual(expected);
+  expect(Object.fromEntries(await findCaseRenames(folder.path, tracked))).toEqual(expected);
 });
 
 it('a refusal to send to the local network is known while it lasts', async () => {
@@ -47,10 +47,10 @@ it('a refusal to send to the local network is known while it lasts', async () =>
   const socket = new LanSocket(['127.0.0.1'], () => {});
   try {
     socket.query('_test._udp.local', 'PTR');
-    await waitFor('the refusal', () => socket.refusal() === 'EHOSTUNREACH');
+    await waitFor('the refusal', () => socket.sendErrorCode() === 'EHOSTUNREACH');
     error = null;
     socket.query('_test._udp.local', 'PTR');
-    await waitFor('its end', () => socket.refusal() === null);
+    await waitFor('its end', () => socket.sendErrorCode() === null);
   } finally {
     socket.destroy();
   }
@@ -58,8 +58,10 @@ it('a refusal to send to the local network is known while it lasts', async () =>
 
 it('a PC that refuses to send blames no firewall', () => {
   const unanswered = { type: 'no-answer', address: '192.168.1.2:4001' } as const;
-  expect(withoutEffects([unanswered])).toEqual([unanswered]);
-  const texts = withoutEffects([{ type: 'sending-refused', code: 'EHOSTUNREACH' }, unanswered]).map(problemText);
+  expect(dropSecondaryObstacles([unanswered])).toEqual([unanswered]);
+  const texts = dropSecondaryObstacles([{ type: 'sending-refused', code: 'EHOSTUNREACH' }, unanswered]).map(
+    formatProblem,
+  );
   expect(texts).toEqual([expect.stringMatching(/^this PC refuses to send to the local network \(EHOSTUNREACH\)/)]);
   expect(texts.join()).not.toContain('firewall');
 });

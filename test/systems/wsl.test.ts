@@ -2,10 +2,10 @@ import { mkdirSync, readFileSync, realpathSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isLinux } from '../../src/base/systems/linux.ts';
-import { isWsl, systemDrive, windowsPaths } from '../../src/base/systems/wsl.ts';
+import { createWindowsPathTest, isWsl, systemDrive } from '../../src/base/systems/wsl.ts';
 import { openInBrowser } from '../../src/cli/browser.ts';
 import { freeBytesOf } from '../../src/git/space.ts';
-import { toolsOn } from '../../src/sandbox/files/tools.ts';
+import { findPathTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
 import { World } from '../cli/world.ts';
 import { standIn } from '../support/stand-in.ts';
@@ -22,8 +22,8 @@ it('a service knows WSL by its mounts, and a container on its kernel is not WSL'
 
 it("Windows' drives are found wherever they are mounted, and only in WSL", () => {
   const paths = ['/c/Users/me', '/my data', '/mnt/e/bin', '/code', '/mnt/disk/bin'];
-  expect(paths.filter(windowsPaths({}, mounts))).toEqual(['/c/Users/me', '/my data', '/mnt/e/bin']);
-  expect(paths.filter(windowsPaths({}, ''))).toEqual([]);
+  expect(paths.filter(createWindowsPathTest({}, mounts))).toEqual(['/c/Users/me', '/my data', '/mnt/e/bin']);
+  expect(paths.filter(createWindowsPathTest({}, ''))).toEqual([]);
   expect([systemDrive({}, mounts), systemDrive(wsl, ''), systemDrive({}, '')]).toEqual(['/c', '/mnt/c', null]);
 });
 
@@ -31,8 +31,11 @@ it("Windows' folders on the PATH are no tools of the sandbox", async () => {
   const root = realpathSync(folder.path);
   const [own, windows] = [join(root, 'own'), join(root, 'c', 'bin')];
   for (const path of [own, windows]) mkdirSync(path, { recursive: true });
-  const isOfWindows = windowsPaths(wsl, drive('C:\\134', join(root, 'c')));
-  expect(await toolsOn(`${own}:${windows}`, join(root, 'home'), isOfWindows)).toEqual({ path: own, roots: [own] });
+  const isOfWindows = createWindowsPathTest(wsl, drive('C:\\134', join(root, 'c')));
+  expect(await findPathTools(`${own}:${windows}`, join(root, 'home'), isOfWindows)).toEqual({
+    path: own,
+    roots: [own],
+  });
 });
 
 describe.runIf(isLinux)('in WSL', () => {

@@ -2,17 +2,24 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { parseIssue, repositoryNamed } from '../../src/agents/intake/repository.ts';
+import { normalizeRepositoryName, parseIssue } from '../../src/agents/intake/repository.ts';
 import { parseSpecialist } from '../../src/agents/specialists/parse.ts';
-import { listIn } from '../../src/base/typed/list.ts';
-import { referenceIn } from '../../src/base/typed/reference.ts';
+import { parseList } from '../../src/base/typed/list.ts';
+import { parseReference } from '../../src/base/typed/reference.ts';
 import { decodeText, TextError } from '../../src/base/typed/text-file.ts';
-import { meantVariables } from '../../src/base/typed/variables.ts';
-import { duration, executorList, money, specialties, taskHandle, wordList } from '../../src/cli/values.ts';
-import { separated } from '../../src/cli/wanted.ts';
-import { ofPrompt } from '../../src/daemon/requests/draft.ts';
-import { withoutInvisible } from '../../src/github/text/invisible.ts';
-import { peerLineIn } from '../../src/github/watch/peer-lines.ts';
+import { normalizeEnv } from '../../src/base/typed/variables.ts';
+import {
+  parseDurationOption,
+  parseExecutorList,
+  parseSpecialties,
+  parseTaskHandle,
+  parseUsdOption,
+  parseWordList,
+} from '../../src/cli/values.ts';
+import { splitIssueList } from '../../src/cli/wanted.ts';
+import { contentFromPrompt } from '../../src/daemon/requests/draft.ts';
+import { stripInvisible } from '../../src/github/text/invisible.ts';
+import { parsePeerCommand } from '../../src/github/watch/peer-lines.ts';
 import { toMultiaddr } from '../../src/peer/home/address.ts';
 import { loadConfig } from '../../src/peer/home/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
@@ -45,8 +52,8 @@ const known = ['backend', 'testing'];
 
 function textIn(bytes: string): string {
   try {
-    const { text, doubt } = decodeText(Buffer.from(bytes, 'latin1'), 1024);
-    return `${text}${doubt === null ? '' : ' (guessed)'}`;
+    const { text, warning } = decodeText(Buffer.from(bytes, 'latin1'), 1024);
+    return `${text}${warning === null ? '' : ' (guessed)'}`;
   } catch (error) {
     const line = error instanceof TextError && error.line !== null ? `line ${error.line}: ` : '';
     throw new Error(`${line}${String(error)}`.replace('TextError: ', ''));
@@ -56,11 +63,11 @@ function textIn(bytes: string): string {
 function variableIn(line: string): string {
   const [, name = '', value = ''] = /^(\w+)=(.*)$/s.exec(line) ?? [];
   const text = value.replace(/FILE|QUOTED|UTF-16/, (file) => join(folder, file));
-  return meantVariables({ [name]: text })[name] ?? '';
+  return normalizeEnv({ [name]: text })[name] ?? '';
 }
 
 function commandIn(comment: string): string {
-  const line = peerLineIn(comment, (name) => known.includes(name));
+  const line = parsePeerCommand(comment, (name) => known.includes(name));
   if (line === null) return 'nothing';
   return `${line.type}${line.isVague ? '?' : ''} ${line.specialties.join()}`.trim();
 }
@@ -75,7 +82,7 @@ function specialistIn(fields: string): string {
   if (!('specialist' in parsed)) throw new Error('skipped' in parsed ? parsed.skipped.message : parsed.message);
   const { tools, disallowedTools, model } = parsed.specialist;
   const denied = disallowedTools.length === 0 ? '' : ` but ${disallowedTools.join()}`;
-  const doubts = parsed.doubts.map(({ message }) => ` (${message})`);
+  const doubts = parsed.warnings.map(({ message }) => ` (${message})`);
   return `${tools?.join() ?? 'all'}${denied}${model === null ? '' : `, ${model}`}${doubts.join('')}`;
 }
 
@@ -83,22 +90,22 @@ function specialistIn(fields: string): string {
 const readers: Readonly<Record<string, (text: string) => string | Promise<string>>> = {
   issue: (text) => issueIn(text),
   'issue on an own GitHub': (text) => issueIn(text, { GITHUB_SERVER_URL: 'https://git.example.org:8443' }),
-  task: taskHandle,
-  repository: (text) => repositoryNamed(text, {}),
-  page: (text) => referenceIn(text)?.tree ?? 'none',
-  issues: (text) => joined(separated(text)),
-  labels: (text) => joined(listIn(text)),
-  specialties: (text) => joined(specialties(text)),
-  agents: (text) => joined(executorList(text)),
-  duration: (text) => `${duration(text) / 1_000}`,
-  money: (text) => `${money(text)}`,
-  addresses: (text) => joined(wordList(text)),
+  task: parseTaskHandle,
+  repository: (text) => normalizeRepositoryName(text, {}),
+  page: (text) => parseReference(text)?.tree ?? 'none',
+  issues: (text) => joined(splitIssueList(text)),
+  labels: (text) => joined(parseList(text)),
+  specialties: (text) => joined(parseSpecialties(text)),
+  agents: (text) => joined(parseExecutorList(text)),
+  duration: (text) => `${parseDurationOption(text) / 1_000}`,
+  money: (text) => `${parseUsdOption(text)}`,
+  addresses: (text) => joined(parseWordList(text)),
   address: toMultiaddr,
   variable: variableIn,
   text: textIn,
-  title: (prompt) => ofPrompt({ prompt, repository: { type: 'github', owner: 'a', name: 'b' } }).title,
+  title: (prompt) => contentFromPrompt({ prompt, repository: { type: 'github', owner: 'a', name: 'b' } }).title,
   comment: commandIn,
-  'text of an issue': withoutInvisible,
+  'text of an issue': stripInvisible,
   'config.json': configIn,
   specialist: specialistIn,
 };

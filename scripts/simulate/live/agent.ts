@@ -1,5 +1,12 @@
 import { readClocks } from '../../../src/peer/driver.ts';
-import type { AgentReport, AgentRunner, Aptitude, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
+import type {
+  AgentReport,
+  AgentRunner,
+  Job,
+  PublishStep,
+  RepositoryFitness,
+  StopReason,
+} from '../../../src/protocol/agent.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { dayOf } from '../../../src/protocol/values/days.ts';
 import type { RunId } from '../../../src/protocol/values/ids.ts';
@@ -51,7 +58,7 @@ export class LiveAgents implements AgentRunner {
     this.#workers.publish(this.#host, running.job, step, validMs);
   }
 
-  tell(run: RunId, note: Note): void {
+  deliverNote(run: RunId, note: Note): void {
     const running = this.#running.get(run);
     if (running !== undefined) this.#workers.tell(this.#host, running.job, note);
   }
@@ -61,9 +68,9 @@ export class LiveAgents implements AgentRunner {
     if (running !== undefined) this.#workers.stop(this.#host, running.job, reason);
   }
 
-  ended(): void {}
+  onTaskEnded(): void {}
 
-  aptitude(): Aptitude {
+  aptitude(): RepositoryFitness {
     return { noAccess: null, warm: false };
   }
 

@@ -41,7 +41,7 @@ export class Cables {
         return network.get(from, name);
       },
       addPeer: (peer, addresses) => network.addPeer(peer, addresses),
-      dismiss: (peer) => network.dismiss(peer),
+      disconnect: (peer) => network.disconnect(peer),
       changeKey: (key) => network.changeKey(key),
       invite: (secret, forMs) => network.invite(secret, forMs),
       obstacles: () => network.obstacles(),

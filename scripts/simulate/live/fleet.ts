@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { CheckpointFolder } from '../../../src/peer/checkpoints/folder.ts';
 import type { PeerEvent } from '../../../src/peer/core/step/io.ts';
 import type { DurableRecord } from '../../../src/peer/core/step/stored.ts';
-import { createVerify, type Identity, temporaryIdentity } from '../../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify, type Identity } from '../../../src/peer/home/identity.ts';
 import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
-import { restore } from '../../../src/peer/restore.ts';
+import { restoreState } from '../../../src/peer/restore.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import { startPeer } from '../../../src/peer/start.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
@@ -53,7 +53,7 @@ export class Fleet {
     const peers = await Promise.all(
       options.names.map(async (name, index) => ({
         name,
-        identity: await temporaryIdentity(),
+        identity: await createTemporaryIdentity(),
         disk: new MemoryDisk(),
         specialties: options.specialtiesOf(index),
         service: null,
@@ -97,7 +97,7 @@ export class Fleet {
       executor: { name: 'script' },
       network: this.cables.through(network),
       store,
-      restored: await restore(store, verify),
+      restored: await restoreState(store, verify),
       agents: () => new LiveAgents(name, workers, observerOf(name)),
       checkpoints: new CheckpointFolder(join(tmpdir(), `peer-simulated-${process.pid}-${name}`)),
       log: () => {},

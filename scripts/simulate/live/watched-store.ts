@@ -1,7 +1,7 @@
 import type { DurableRecord } from '../../../src/peer/core/step/stored.ts';
 import type { Store } from '../../../src/peer/store/store.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
-import { toBytes } from '../../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 
 /** A store that reports each record as soon as it is durable, before the peer acts on it. */
 export class WatchedStore implements Store {
@@ -26,8 +26,8 @@ export class WatchedStore implements Store {
     for (const record of records) this.#onDurable(record);
   }
 
-  shrink(): Promise<void> {
-    return this.#store.shrink();
+  compact(): Promise<void> {
+    return this.#store.compact();
   }
 
   close(): Promise<void> {
@@ -40,7 +40,7 @@ export class Values {
   readonly #known = new Map<string, TaskState>();
 
   same(value: TaskState): TaskState {
-    const key = Buffer.from(toBytes(value)).toString('latin1');
+    const key = Buffer.from(encodeCbor(value)).toString('latin1');
     const known = this.#known.get(key) ?? value;
     this.#known.set(key, known);
     return known;

@@ -3,68 +3,67 @@ import { join } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { folderId } from '../../git/folder-id.ts';
 import type { Mirrors } from '../../git/mirror.ts';
-import type { Aptitude } from '../../protocol/agent.ts';
+import type { RepositoryFitness } from '../../protocol/agent.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { ForgeFor } from '../forge/forge.ts';
+import type { ForgeResolver } from '../forge/forge.ts';
 
-/** How long a result is cached. */
-const LookForMs = 1_000;
+const cacheTtlMs = 1_000;
 
-/** Knows which repositories this PC can work on. It answers at once, because bids wait for the answer. */
+/** Checks which repositories this PC can work on. The checks are synchronous and cached, because bids wait for them. */
 export class RepositoryAccess {
   readonly #host: HostId;
-  readonly #forgeFor: ForgeFor;
+  readonly #forgeFor: ForgeResolver;
   readonly #mirrors: Mirrors;
-  readonly #looked = new Map<string, { readonly aptitude: Aptitude; readonly untilMs: number }>();
+  readonly #cache = new Map<string, { readonly aptitude: RepositoryFitness; readonly untilMs: number }>();
 
-  constructor(host: HostId, forgeFor: ForgeFor, mirrors: Mirrors) {
+  constructor(host: HostId, forgeFor: ForgeResolver, mirrors: Mirrors) {
     this.#host = host;
     this.#forgeFor = forgeFor;
     this.#mirrors = mirrors;
   }
 
-  aptitude(repository: Repository): Aptitude {
-    const key = keyOf(repository);
+  aptitude(repository: Repository): RepositoryFitness {
+    const key = cacheKeyOf(repository);
     const nowMs = performance.now();
-    const known = this.#looked.get(key);
-    if (known !== undefined && nowMs < known.untilMs) return known.aptitude;
-    const aptitude = this.#look(repository);
-    this.#forgetOld(nowMs);
-    this.#looked.set(key, { aptitude, untilMs: nowMs + LookForMs });
+    const cached = this.#cache.get(key);
+    if (cached !== undefined && nowMs < cached.untilMs) return cached.aptitude;
+    const aptitude = this.#checkAccess(repository);
+    this.#evictExpired(nowMs);
+    this.#cache.set(key, { aptitude, untilMs: nowMs + cacheTtlMs });
     return aptitude;
   }
 
-  /** Call it after the repository was cloned. */
-  lookAgain(repository: Repository): void {
-    this.#looked.delete(keyOf(repository));
+  /** Drops the cached result. Call this after cloning the repository. */
+  invalidate(repository: Repository): void {
+    this.#cache.delete(cacheKeyOf(repository));
   }
 
-  #look(repository: Repository): Aptitude {
-    const elsewhere = this.#elsewhere(repository);
-    if (elsewhere !== null) return { noAccess: elsewhere, warm: false };
+  #checkAccess(repository: Repository): RepositoryFitness {
+    const problem = this.#findLocalAccessProblem(repository);
+    if (problem !== null) return { noAccess: problem, warm: false };
     const forge = this.#forgeFor(repository);
     if ('noAccess' in forge) return { noAccess: forge.noAccess, warm: false };
     return { noAccess: null, warm: this.#mirrors.has(forge.url) };
   }
 
   /**
-   * Why this PC does not have the repository; null if it does, or if the repository is on a server. PCs that were set
-   * up from one disk image have the same names and paths. A path therefore counts only if the task was submitted on
-   * this PC, or if the folder has the same id.
+   * Returns the reason why this PC cannot use a local repository. Returns null if it can, or if the repository is
+   * remote. PCs set up from the same disk image share names and paths. A path is therefore trusted only if the task was
+   * submitted on this PC, or if the folder id matches.
    */
-  #elsewhere(repository: Repository): Cause | null {
+  #findLocalAccessProblem(repository: Repository): Cause | null {
     if (repository.type !== 'path') return null;
-    const isHere = repository.host === this.#host || repository.folder === (folderId(repository.path) ?? '');
-    if (!isHere) return { code: 'other-pc' };
+    const isOnThisPc = repository.host === this.#host || repository.folder === (folderId(repository.path) ?? '');
+    if (!isOnThisPc) return { code: 'other-pc' };
     if (!isFolder(repository.path)) return { code: 'no-folder', path: oneLine(repository.path, Limits.line - 1) };
-    return mayPushTo(repository.path) ? null : { code: 'git-read-only' };
+    return canPushTo(repository.path) ? null : { code: 'git-read-only' };
   }
 
-  #forgetOld(nowMs: number): void {
-    for (const [key, { untilMs }] of this.#looked) if (untilMs <= nowMs) this.#looked.delete(key);
+  #evictExpired(nowMs: number): void {
+    for (const [key, { untilMs }] of this.#cache) if (untilMs <= nowMs) this.#cache.delete(key);
   }
 }
 
@@ -76,8 +75,8 @@ function isFolder(path: string): boolean {
   }
 }
 
-/** Two users of one PC may each run a peer. */
-function mayPushTo(folder: string): boolean {
+/** Checks write permission: the repository may belong to another user who also runs a peer on this PC. */
+function canPushTo(folder: string): boolean {
   try {
     accessSync(existsSync(join(folder, '.git')) ? join(folder, '.git') : folder, constants.W_OK);
     return true;
@@ -86,8 +85,8 @@ function mayPushTo(folder: string): boolean {
   }
 }
 
-/** GitHub ignores the case of names. */
-function keyOf(repository: Repository): string {
+/** Returns the cache key. GitHub names are case-insensitive, so they are lowercased. */
+function cacheKeyOf(repository: Repository): string {
   switch (repository.type) {
     case 'github':
       return `github:${repository.owner}/${repository.name}`.toLowerCase();

@@ -2,80 +2,82 @@ import { appendFileSync, closeSync, mkdirSync, openSync, writeFileSync, writeSyn
 import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { secrets } from '../../base/secrets/secrets.ts';
-import type { LogPiece, LogQuery, NoLog } from '../../protocol/agent.ts';
-import { byText, type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import type { LogChunk, LogQuery, LogUnavailable } from '../../protocol/agent.ts';
+import { compareStrings, type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 
-/** The largest size of a log, in bytes. An agent that never stops printing must not fill the disk. */
-export const MaxLog = 20 * 1024 * 1024;
-const MaxPiece = 1024 * 1024;
+/** Maximum size of one log, so that an agent that never stops printing cannot fill the disk. */
+export const maxLogBytes = 20 * 1024 * 1024;
+const maxChunkBytes = 1024 * 1024;
 
-/** How long logs are kept: as long as the peer remembers a task that has ended. */
-const KeptForMs = 30 * 24 * 60 * 60_000;
-/** The largest size of all logs together, in bytes. */
-const MaxLogs = 1024 * 1024 * 1024;
+/** Logs are kept for as long as the peer remembers a finished task. */
+const retentionMs = 30 * 24 * 60 * 60_000;
+/** Maximum total size of all logs. */
+const maxTotalLogBytes = 1024 * 1024 * 1024;
 
-/** The output of every attempt made on this PC: `logs/<task>/<attempt>.log` in the peer's home. Beside it,
- * `<attempt>.log.times` has a line `<offset> <time in ms>` for each second in which something was written. */
+/**
+ * Stores the output of every attempt on this PC in `logs/<task>/<attempt>.log` in the peer's home. A sidecar file,
+ * `<attempt>.log.times`, has a line `<offset> <time in ms>` for each second with output.
+ */
 export class AttemptLogs {
   readonly #folder: string;
   readonly #maxBytes: number;
-  readonly #open = new Set<string>();
+  readonly #openPaths = new Set<string>();
 
-  constructor(home: string, maxBytes: number = MaxLog) {
+  constructor(home: string, maxBytes: number = maxLogBytes) {
     this.#folder = join(home, 'logs');
     this.#maxBytes = maxBytes;
   }
 
-  /** Starts the attempt's log. It replaces the log of an earlier run of the same attempt. */
+  /** Creates the attempt's log, replacing any log from an earlier run of the same attempt. */
   open(task: TaskId, attempt: number): AttemptLog {
     mkdirSync(join(this.#folder, task), { recursive: true, mode: 0o700 });
     const path = this.#path(task, attempt);
-    this.#open.add(path);
-    return new AttemptLog(path, this.#maxBytes, () => this.#open.delete(path));
+    this.#openPaths.add(path);
+    return new AttemptLog(path, this.#maxBytes, () => this.#openPaths.delete(path));
   }
 
-  /** Reads a piece of a log that ends between two characters. */
-  async read({ task, attempt, offset, limitBytes }: LogQuery): Promise<LogPiece | NoLog> {
+  /** Reads a chunk of a log without splitting a UTF-8 character. */
+  async read({ task, attempt, offset, limitBytes }: LogQuery): Promise<LogChunk | LogUnavailable> {
     const path = this.#path(task, attempt);
-    const open = this.#open.has(path);
-    const bytes = await readPiece(path, offset, Math.min(Math.max(limitBytes, 4), MaxPiece));
+    const isOpen = this.#openPaths.has(path);
+    const bytes = await readChunk(path, offset, Math.min(Math.max(limitBytes, 4), maxChunkBytes));
     if (bytes === null) return { unavailable: 'this PC has no log of that attempt' };
     const { piece, atEnd } = bytes;
     // While the attempt runs, the file may end in the middle of a character.
-    const whole = atEnd && !open ? piece : piece.subarray(0, wholeCharacters(piece));
-    const times = await timesIn(path, offset, whole);
+    const completeBytes = atEnd && !isOpen ? piece : piece.subarray(0, completeUtf8Length(piece));
+    const times = await readTimestamps(path, offset, completeBytes);
     return {
       attempt,
-      text: whole.toString('utf8'),
-      nextOffset: offset + whole.length,
-      end: atEnd && !open,
+      text: completeBytes.toString('utf8'),
+      nextOffset: offset + completeBytes.length,
+      end: atEnd && !isOpen,
       ...(times.length > 0 && { times }),
     };
   }
 
   /**
-   * Removes the logs of tasks that are not in progress: first the expired ones, then the oldest until the rest fits
-   * into `maxBytes`.
+   * Deletes the logs of tasks that are not in progress: all expired logs, then the oldest until the total fits into
+   * `maxBytes`.
    */
-  async prune(isUnderWay: (task: string) => boolean, maxBytes: number = MaxLogs): Promise<void> {
+  async prune(isInProgress: (task: string) => boolean, maxBytes: number = maxTotalLogBytes): Promise<void> {
     const tasks = await readdir(this.#folder).catch(() => []);
-    const logs = await Promise.all(tasks.filter((task) => !isUnderWay(task)).map((task) => this.#sizeOf(task)));
-    let left = maxBytes;
-    for (const { task, bytes, atMs } of logs.toSorted((a, b) => b.atMs - a.atMs || byText(a.task, b.task))) {
-      left -= bytes;
-      if (left >= 0 && Date.now() - atMs < KeptForMs) continue;
+    const logs = await Promise.all(tasks.filter((task) => !isInProgress(task)).map((task) => this.#statTaskLogs(task)));
+    let remainingBytes = maxBytes;
+    for (const { task, bytes, atMs } of logs.toSorted((a, b) => b.atMs - a.atMs || compareStrings(a.task, b.task))) {
+      remainingBytes -= bytes;
+      if (remainingBytes >= 0 && Date.now() - atMs < retentionMs) continue;
       await rm(join(this.#folder, task), { recursive: true, force: true });
     }
   }
 
-  async #sizeOf(task: string): Promise<{ readonly task: string; readonly bytes: number; readonly atMs: number }> {
+  async #statTaskLogs(task: string): Promise<{ readonly task: string; readonly bytes: number; readonly atMs: number }> {
     const names = await readdir(join(this.#folder, task)).catch(() => []);
-    const found = await Promise.all(
+    const stats = await Promise.all(
       names.filter((name) => name.endsWith('.log')).map((name) => stat(join(this.#folder, task, name))),
     );
-    const bytes = found.reduce((sum, { size }) => sum + size, 0);
-    return { task, bytes, atMs: Math.max(0, ...found.map(({ mtimeMs }) => mtimeMs)) };
+    const bytes = stats.reduce((sum, { size }) => sum + size, 0);
+    return { task, bytes, atMs: Math.max(0, ...stats.map(({ mtimeMs }) => mtimeMs)) };
   }
 
   #path(task: TaskId, attempt: number): string {
@@ -89,31 +91,31 @@ export class AttemptLog {
   readonly #onClose: () => void;
   readonly #timesPath: string;
   #offset = 0;
-  #second = 0;
-  #leftBytes: number;
+  #lastStampedSecond = 0;
+  #remainingBytes: number;
   #closed = false;
 
   constructor(path: string, maxBytes: number, onClose: () => void) {
     this.#fd = openSync(path, 'w', 0o600);
     this.#timesPath = timesPathOf(path);
     writeFileSync(this.#timesPath, '', { mode: 0o600 });
-    this.#leftBytes = maxBytes;
+    this.#remainingBytes = maxBytes;
     this.#onClose = onClose;
   }
 
   write(line: string): void {
-    if (this.#closed || this.#leftBytes <= 0) return;
-    const bytes = Buffer.from(`${secrets.hide(line)}\n`);
-    const fits = bytes.length <= this.#leftBytes;
-    this.#leftBytes -= bytes.length;
+    if (this.#closed || this.#remainingBytes <= 0) return;
+    const bytes = Buffer.from(`${secrets.redact(line)}\n`);
+    const fits = bytes.length <= this.#remainingBytes;
+    this.#remainingBytes -= bytes.length;
     try {
       const second = Math.floor(Date.now() / 1_000);
-      if (second !== this.#second) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
-      this.#second = second;
+      if (second !== this.#lastStampedSecond) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
+      this.#lastStampedSecond = second;
       this.#offset += writeSync(this.#fd, fits ? bytes : Buffer.from('(the log is full; the rest is left out)\n'));
     } catch {
-      // A full disk ends the log, not the peer.
-      this.#leftBytes = 0;
+      // On a full disk, stop logging instead of crashing the peer.
+      this.#remainingBytes = 0;
     }
   }
 
@@ -127,29 +129,29 @@ export class AttemptLog {
 
 const timesPathOf = (log: string): string => `${log}.times`;
 
-/** The times of the lines in a piece that begins at `offset`. */
-async function timesIn(log: string, offset: number, piece: Buffer): Promise<NonNullable<LogPiece['times']>> {
+/** Returns the timestamps of the lines in a chunk that starts at `offset`. */
+async function readTimestamps(log: string, offset: number, piece: Buffer): Promise<NonNullable<LogChunk['times']>> {
   if (piece.length === 0) return [];
   const text = await readFile(timesPathOf(log), 'utf8').catch(() => '');
-  const marks = [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, at]) => ({
+  const stamps = [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, at]) => ({
     from: Number(from) - offset,
     at: wallMs(Number(at)),
   }));
-  const first = Math.max(
+  const startIndex = Math.max(
     0,
-    marks.findLastIndex(({ from }) => from <= 0),
+    stamps.findLastIndex(({ from }) => from <= 0),
   );
-  let [line, counted] = [0, 0];
-  return marks
-    .slice(first, first + Limits.logTimes)
+  let [line, position] = [0, 0];
+  return stamps
+    .slice(startIndex, startIndex + Limits.logTimes)
     .filter(({ from }) => from < piece.length)
     .map(({ from, at }) => {
-      for (; counted < from; counted += 1) if (piece[counted] === 0x0a) line += 1;
+      for (; position < from; position += 1) if (piece[position] === 0x0a) line += 1;
       return { line, at };
     });
 }
 
-async function readPiece(
+async function readChunk(
   path: string,
   offset: number,
   limitBytes: number,
@@ -165,8 +167,8 @@ async function readPiece(
   }
 }
 
-/** The number of bytes before a character that is cut off at the end. */
-function wholeCharacters(bytes: Buffer): number {
+/** Returns the length of `bytes` without a trailing incomplete UTF-8 character. */
+function completeUtf8Length(bytes: Buffer): number {
   for (let back = 1; back <= Math.min(3, bytes.length); back++) {
     const byte = bytes[bytes.length - back] ?? 0;
     if ((byte & 0xc0) === 0x80) continue;

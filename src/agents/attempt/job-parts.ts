@@ -7,73 +7,73 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
 import { WarmCache } from '../../project/setup/warm-cache.ts';
-import { BaseResults } from '../../project/testing/base-results.ts';
-import { noSandboxes, type Sandbox } from '../../sandbox/sandbox.ts';
+import { BaseResultCache } from '../../project/testing/base-results.ts';
+import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
-import { identityFor } from '../publish/identity.ts';
+import { readGitIdentity } from '../publish/identity.ts';
 import type { Preflight } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { RepositoryAccess } from './access.ts';
 import { AttemptLogs } from './attempt-log.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
-/** What an attempt works with. */
+/** The resources that are set up for one attempt. */
 export interface AttemptResources {
   readonly executor: Executor;
   readonly publisher: Publisher;
   readonly forge: Forge;
   readonly preflight: Preflight;
   readonly sandbox: Sandbox;
-  /** The template for pull requests, for repositories without one of their own. */
+  /** The default pull request template, used if the repository has none. */
   readonly template: Promise<string | null>;
 }
 
-/** What the steps of one attempt share, from the setup of its clone to the last test. */
-export interface StepParts extends Pick<JobParts, 'freeBytes'> {
+/** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
+export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
   readonly workspace: Workspace;
   readonly sandbox: Sandbox;
-  /** Opens another one, which shares nothing with the agent's. */
+  /** Opens a separate sandbox that shares nothing with the agent's. */
   readonly openSandbox: () => Sandbox;
-  /** All processes of this attempt have a mark that starts with this. */
-  readonly markPrefix: string;
+  /** Prefix of the process tags of this attempt. */
+  readonly processTagPrefix: string;
   readonly signal: AbortSignal;
   readonly onEvent: (event: ExecutorEvent) => void;
-  /** Shows one line of progress to people, and writes it to the log. */
-  readonly say: (text: string) => void;
+  /** Shows one line of progress to users, and writes it to the log. */
+  readonly reportProgress: (text: string) => void;
 }
 
-/** What all attempts on this PC share. */
-export type JobParts = ReturnType<typeof partsOf>;
+/** Dependencies shared by all attempts on this PC. */
+export type JobDeps = ReturnType<typeof createJobDeps>;
 
-export function partsOf({ signOff, ...options }: AgentRunnerOptions) {
-  const all: Omit<Required<AgentRunnerOptions>, 'signOff'> = {
-    next: [],
+export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
+  const resolvedOptions: Omit<Required<AgentRunnerOptions>, 'signOff'> = {
+    extraExecutors: [],
     reviewer: null,
     askForReview: async () => null,
     mesh: '',
     fateOf: () => 'unknown',
     verify: defaultVerify,
     setup: defaultSetup,
-    sandboxes: noSandboxes,
+    sandboxes: noSandboxFactory,
     backoffMs: defaultBackoffMs,
     freeBytes: freeBytesOf,
     model: null,
     planReservePercent: 0,
-    identityFor: (repository) => identityFor(repository, signOff),
+    identityFor: (repository) => readGitIdentity(repository, signOff),
     ...options,
   };
-  const { home, host, forgeFor, freeBytes, fateOf } = all;
+  const { home, host, forgeFor, freeBytes, fateOf } = resolvedOptions;
   const mirrors = new Mirrors(home, freeBytes);
   return {
-    ...all,
+    ...resolvedOptions,
     mirrors,
-    workspaces: new Workspaces(home, mirrors, fateOf, all.sandboxes.isInPlace !== true),
+    workspaces: new Workspaces(home, mirrors, fateOf, resolvedOptions.sandboxes.isInPlace !== true),
     access: new RepositoryAccess(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
     warm: new WarmCache(home, freeBytes),
-    baseResults: new BaseResults(),
-    /** All processes of this home have a mark that starts with this. */
-    markPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
+    baseResults: new BaseResultCache(),
+    /** Prefix of the process tags of all attempts that run from this peer home. */
+    processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
   };
 }

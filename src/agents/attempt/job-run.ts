@@ -1,109 +1,116 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { allEnded } from '../../base/all-ended.ts';
-import { printable } from '../../base/lines.ts';
+import { awaitAll } from '../../base/all-ended.ts';
+import { stripControlCharacters } from '../../base/lines.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
-import { type AgentReport, hasUnheard, type Job, type PublishStep, type StopReason } from '../../protocol/agent.ts';
+import { isVerified, verdictFromTrailer } from '../../project/testing/verdict.ts';
+import {
+  type AgentReport,
+  hasUnacknowledgedNotes,
+  type Job,
+  type PublishStep,
+  type StopReason,
+} from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
-import { eventOf } from '../../protocol/record.ts';
+import { eventIdOf } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
-import { dismissSupervisor, prepareSupervisor } from '../../sandbox/processes/supervised.ts';
+import { prepareSupervisor, stopPreparedSupervisor } from '../../sandbox/processes/supervised.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import {
-  causeOnGitHub,
-  describeEnding,
-  type Ending,
-  endingOf,
-  failed,
-  refused,
-  stopped,
-  unchanged,
+  type AttemptResult,
+  describeAttemptResult,
+  errorToAttemptResult,
+  failedResult,
+  refusedResult,
+  stoppedResult,
+  toGitHubCause,
+  unchangedResult,
 } from '../ending.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
-import { noteForAgent } from '../forge/refusal.ts';
+import { toAgentNoteOrThrow } from '../forge/refusal.ts';
 import { Grants } from '../publish/grants.ts';
 import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
-import { publishedWork } from '../publish/published-work.ts';
-import { type Published, Publisher } from '../publish/publisher.ts';
+import { findPublishedWork } from '../publish/published-work.ts';
+import { Publisher, type PublishOutcome } from '../publish/publisher.ts';
 import type { WorkDescription } from '../publish/pull-request.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
 import { withTestProblem } from '../testing/test-problem.ts';
-import { spentReason } from './agent-runs.ts';
+import { budgetExhaustedReason } from './agent-runs.ts';
 import { withAttachments, withDescription } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
-import type { AttemptResources, JobParts, StepParts } from './job-parts.ts';
+import type { AttemptResources, JobDeps, StepDeps } from './job-parts.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './opening.ts';
-import { ProgressTeller } from './progress.ts';
-import { type Finished, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
+import { ProgressThrottle } from './progress.ts';
+import { type FinishedOutcome, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
 
 /** An agent that fails sooner than this is probably broken on this PC. */
-const atOnceMs = 10_000;
+const immediateFailureMs = 10_000;
 
-/** One attempt from its start to its last report. */
+/** Runs one attempt, from its start to its final report. */
 export class JobRun {
   readonly #job: Job;
-  readonly #parts: JobParts;
+  readonly #deps: JobDeps;
   readonly #report: (report: AgentReport) => void;
   readonly #abort = new AbortController();
   readonly #grants = new Grants();
-  readonly #progress: ProgressTeller;
+  readonly #progress: ProgressThrottle;
   readonly notes: Notes;
-  /** All processes of this attempt have a mark that starts with this. */
-  readonly #mark: string;
+  /** Prefix of the process tags of this attempt. */
+  readonly #processTagPrefix: string;
   #log: AttemptLog | null = null;
   readonly #usage: UsageReporter;
-  #stopped: StopReason | null = null;
+  #stopReason: StopReason | null = null;
   #tests: AttemptTests | null = null;
-  #work: WorkLoop | null = null;
-  /** The finished work is saved, so no attempt has to run an agent for it again. */
+  #workLoop: WorkLoop | null = null;
+  /** True once the finished work is in a checkpoint, so that no later attempt has to rerun the agent. */
   #isSaved = false;
-  /** The folder with the work, if the work is neither published nor saved. */
-  #keptIn: string | null = null;
+  /** The folder that was kept because it holds work that is neither published nor checkpointed. */
+  #keptFolder: string | null = null;
 
-  constructor(job: Job, parts: JobParts, report: (report: AgentReport) => void) {
+  constructor(job: Job, deps: JobDeps, report: (report: AgentReport) => void) {
     this.#job = job;
-    this.#parts = parts;
-    this.#mark = `${parts.markPrefix}${randomUUID()}.`;
+    this.#deps = deps;
+    this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
     this.#report = report;
-    this.#usage = new UsageReporter(parts.planReservePercent, report);
+    this.#usage = new UsageReporter(deps.planReservePercent, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
-    this.#progress = new ProgressTeller((text) => report({ type: 'progress', text, costUsd: this.#costUsd }));
+    this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.#costUsd }));
   }
 
   grant(step: PublishStep, validMs: number): void {
-    this.#grants.give(step, validMs);
+    this.#grants.deliver(step, validMs);
   }
 
   stop(reason: StopReason): void {
-    this.#stopped ??= reason;
+    this.#stopReason ??= reason;
     this.#abort.abort();
   }
 
-  /** Resolves with the last report, which the caller sends. By then, everything that the job has started has ended. */
-  async run(): Promise<Ending> {
-    const ending = await this.#attempt().catch((error: unknown) => this.#endingOf(error));
-    const last = this.#signal.aborted && ending.type !== 'done' ? stopped(this.#costUsd) : this.#withFolder(ending);
+  /** Resolves with the final report, which the caller sends. Everything that the job started has ended by then. */
+  async run(): Promise<AttemptResult> {
+    const result = await this.#attempt().catch((error: unknown) => this.#errorToResult(error));
+    const finalResult =
+      this.#signal.aborted && result.type !== 'done' ? stoppedResult(this.#costUsd) : this.#withKeptFolder(result);
     this.#progress.close();
-    this.#note(`ended: ${describeEnding(last)}`);
+    this.#writeLog(`ended: ${describeAttemptResult(finalResult)}`);
     this.#log?.close();
-    return last;
+    return finalResult;
   }
 
   /** Another attempt will continue the work, so the progress so far has to be saved. */
   get #isHandedOver(): boolean {
-    return this.#stopped === 'draining' || this.#stopped === 'quota';
+    return this.#stopReason === 'draining' || this.#stopReason === 'quota';
   }
 
   get #costUsd(): number | null {
@@ -111,108 +118,118 @@ export class JobRun {
   }
 
   get #event(): string {
-    return eventOf(this.#job.task.body, this.#parts.mesh);
+    return eventIdOf(this.#job.task.body, this.#deps.mesh);
   }
 
   get #signal(): AbortSignal {
     return this.#abort.signal;
   }
 
-  async #attempt(): Promise<Ending> {
+  async #attempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
-    const { forgeFor, executor, logs } = this.#parts;
+    const { forgeFor, executor, logs } = this.#deps;
     this.#signal.throwIfAborted();
     this.#log = logs.open(task.id, attempt);
-    this.#note(`attempt ${attempt}: ${task.body.title}`);
+    this.#writeLog(`attempt ${attempt}: ${task.body.title}`);
     const { repository, source } = task.body;
     const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
-    if ('noAccess' in forge) return refused(forge.noAccess);
-    const publisher = this.#publisher(forge);
-    const earlier = await publisher.finishEarlier();
-    if (earlier !== null) return this.#withCost(earlier);
-    if ('reason' in executor) return refused({ code: 'no-executor', fixes: [] });
-    // What the agent needs besides its clone is prepared while the repository is fetched.
+    if ('noAccess' in forge) return refusedResult(forge.noAccess);
+    const publisher = this.#createPublisher(forge);
+    const earlierResult = await publisher.resumeEarlierPublish();
+    if (earlierResult !== null) return this.#withCost(earlierResult);
+    if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
+    // Prepare the sandbox, supervisor and template in parallel with fetching the repository.
     const sandbox = this.#openSandbox();
     prepareSupervisor();
     const template = source.type === 'pull' ? Promise.resolve(null) : forge.pullTemplate();
     template.catch(() => {});
     try {
-      const checked = await preflight(forge, task, this.#parts.identityFor(repository));
-      return await this.#inWorkspace({ executor, publisher, forge, sandbox, template, preflight: checked });
+      const preflightResult = await preflight(forge, task, this.#deps.identityFor(repository));
+      return await this.#runInWorkspace({ executor, publisher, forge, sandbox, template, preflight: preflightResult });
     } finally {
-      await allEnded([sandbox.close(), dismissSupervisor()]);
+      await awaitAll([sandbox.close(), stopPreparedSupervisor()]);
     }
   }
 
-  async #inWorkspace(means: AttemptResources): Promise<Ending> {
-    const opened = await this.#open(means);
+  async #runInWorkspace(resources: AttemptResources): Promise<AttemptResult> {
+    const opened = await this.#openWorkspace(resources);
     const { workspace, saved } = opened;
-    let ending: Ending | null = null;
+    let result: AttemptResult | null = null;
     try {
-      const done = await publishedWork(opened, this.#job, this.#event, this.#signal);
-      if (done !== null) ending = this.#withCost(await means.publisher.adopt(done.commit, done.checks, done.branch));
-      else if (saved?.finished && !hasUnheard(this.#job))
-        ending = await this.#publishSaved(workspace, saved, means).catch((error: unknown) =>
-          this.#runAgent(workspace, means, [noteForAgent(error)]),
+      const published = await findPublishedWork(opened, this.#job, this.#event, this.#signal);
+      if (published !== null)
+        result = this.#withCost(await resources.publisher.adopt(published.commit, published.checks, published.branch));
+      else if (saved?.finished && !hasUnacknowledgedNotes(this.#job))
+        result = await this.#publishSaved(workspace, saved, resources).catch((error: unknown) =>
+          this.#runAgent(workspace, resources, [toAgentNoteOrThrow(error)]),
         );
-      else ending = await this.#runAgent(workspace, means);
-      return ending;
+      else result = await this.#runAgent(workspace, resources);
+      return result;
     } finally {
-      await this.#leave(workspace, ending);
+      await this.#closeWorkspace(workspace, result);
     }
   }
 
-  async #leave(workspace: Workspace, ending: Ending | null): Promise<void> {
-    const isSettled = this.#parts.fateOf(this.#job.task.id) === 'settled';
+  async #closeWorkspace(workspace: Workspace, result: AttemptResult | null): Promise<void> {
+    const isSettled = this.#deps.fateOf(this.#job.task.id) === 'settled';
     // If the agent filled the disk, keeping its folder would keep the disk full.
-    const isTooMuch = this.#work?.hasFilledDisk === true;
-    // Before an agent starts, the clone has nothing that is not elsewhere too.
-    const isUnwanted =
-      this.#work === null || ending?.type === 'done' || this.#stopped === 'cancelled' || isSettled || isTooMuch;
+    const hasFilledDisk = this.#workLoop?.hasFilledDisk === true;
+    // Before an agent starts, the clone contains no work that could be lost.
+    const shouldDiscard =
+      this.#workLoop === null ||
+      result?.type === 'done' ||
+      this.#stopReason === 'cancelled' ||
+      isSettled ||
+      hasFilledDisk;
     try {
-      await this.#work?.fetched;
+      await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      this.#keptIn = await workspace.close(isUnwanted);
-      if (this.#keptIn !== null) this.#note(`its work is nowhere else, so it is kept for a while: ${this.#keptIn}`);
+      this.#keptFolder = await workspace.close(shouldDiscard);
+      if (this.#keptFolder !== null)
+        this.#writeLog(`its work is nowhere else, so it is kept for a while: ${this.#keptFolder}`);
     } catch (error) {
-      // The next start removes a folder that cannot be removed now.
-      this.#note(String(error));
+      // If the folder cannot be removed now, the peer removes it at its next start.
+      this.#writeLog(String(error));
     }
   }
 
-  async #open({ executor, preflight: checked }: AttemptResources): Promise<OpenedWorkspace> {
+  async #openWorkspace({ executor, preflight: preflightResult }: AttemptResources): Promise<OpenedWorkspace> {
     const opened = await openWorkspace({
-      ...this.#parts,
+      ...this.#deps,
       job: this.#job,
-      ...checked,
+      ...preflightResult,
       event: this.#event,
       executor,
       signal: this.#signal,
-      say: (text) => this.#say(text),
+      reportProgress: (text) => this.#reportProgress(text),
     });
-    this.#parts.access.lookAgain(this.#job.task.body.repository);
+    this.#deps.access.invalidate(this.#job.task.body.repository);
     return opened;
   }
 
-  async #runAgent(workspace: Workspace, means: AttemptResources, refusals: readonly string[] = []): Promise<Ending> {
-    const { executor, publisher, forge, sandbox, template } = means;
-    const spent = spentReason(this.#job, executor);
-    if (spent !== null) return failed(spent, null, true);
-    const parts = this.#stepParts(workspace, sandbox);
-    const tests = await AttemptTests.open({ ...parts, task: this.#job.task });
-    if (this.#job.mustTest) await tests.requirePrograms();
+  async #runAgent(
+    workspace: Workspace,
+    resources: AttemptResources,
+    refusals: readonly string[] = [],
+  ): Promise<AttemptResult> {
+    const { executor, publisher, forge, sandbox, template } = resources;
+    const budgetProblem = budgetExhaustedReason(this.#job, executor);
+    if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
+    const deps = this.#createStepDeps(workspace, sandbox);
+    const tests = await AttemptTests.open({ ...deps, task: this.#job.task });
+    if (this.#job.mustTest) await tests.requireExecutables();
     this.#tests = tests;
-    const checkpointer = this.#checkpointerFor(workspace, executor);
-    const specialist = await this.#specialistFor(workspace);
+    const checkpointer = this.#createCheckpointer(workspace, executor);
+    const specialist = await this.#chooseSpecialist(workspace);
     const task = await withAttachments(
       await withDescription(this.#job.task, forge),
       forge,
       join(workspace.folder, 'attachments'),
     );
     await tests.setUp();
-    this.#say(`the agent has started (${executor.name})`);
-    const work = new WorkLoop({
-      ...parts,
+    this.#reportProgress(`the agent has started (${executor.name})`);
+    const workLoop = new WorkLoop({
+      ...deps,
       job: { ...this.#job, task },
       executor,
       specialist,
@@ -220,132 +237,145 @@ export class JobRun {
       notes: this.notes,
       tests,
       sandbox: tests.checkout.sandbox,
-      publishingNotes: [...means.preflight.notes, ...refusals],
+      publishingNotes: [...resources.preflight.notes, ...refusals],
       defaultTemplate: () => template,
     });
-    this.#work = work;
+    this.#workLoop = workLoop;
     const startedAt = performance.now();
-    const outcome = await work
+    const outcome = await workLoop
       .run()
       .finally(() => sandbox.close())
       .catch(async (error: unknown) => {
-        await checkpointer.make();
+        await checkpointer.save();
         throw error;
       });
-    if (this.#parts.planReservePercent > 0 && executor.isPrepaid === true && !this.#usage.knowsPlan)
-      this.#note(`${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`);
-    // Both the next attempt and a retry by a person continue from this checkpoint, and a follow-up from its session.
-    const isAnswer = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
-    const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isAnswer;
+    if (this.#deps.planReservePercent > 0 && executor.isPrepaid === true && !this.#usage.hasPlanUsage)
+      this.#writeLog(`${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`);
+    // The next attempt and a user's retry both resume from this checkpoint. A follow-up resumes its session.
+    const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
+    const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
     const willBeContinued = isUnfinished || (this.#isHandedOver && !isSaved(outcome));
-    if (willBeContinued && !work.hasFilledDisk) await checkpointer.make();
+    if (willBeContinued && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
-    if (outcome.type === 'unchanged') return this.#unchanged(outcome.summary, workspace, publisher);
-    if (outcome.type === 'failed' && outcome.isIgnored !== true && performance.now() - startedAt < atOnceMs) {
-      return { ...failed(outcome.reason, this.#costUsd), diedAtOnce: true };
+    if (outcome.type === 'unchanged') return this.#endUnchanged(outcome.summary, workspace, publisher);
+    if (outcome.type === 'failed' && outcome.isIgnored !== true && performance.now() - startedAt < immediateFailureMs) {
+      return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
     }
-    if (outcome.type !== 'finished') return this.#unfinished(outcome);
-    const commit = await this.#withChecks(workspace, outcome);
-    const [isCurrent] = await allEnded([
-      work.fetched ?? workspace.fetch(this.#signal),
-      checkpointer.make(commit, true),
+    if (outcome.type !== 'finished') return this.#toUnfinishedResult(outcome);
+    const commit = await this.#addCheckResults(workspace, outcome);
+    const [isCurrent] = await awaitAll([
+      workLoop.earlyFetch ?? workspace.fetch(this.#signal),
+      checkpointer.save(commit, true),
     ]);
     this.#isSaved = checkpointer.hasFinished;
-    const ending = await this.#publish(workspace, means, { ...outcome, commit, isCurrent, review: work.review });
-    return withTestProblem(ending, outcome.verdict);
+    const result = await this.#publish(workspace, resources, {
+      ...outcome,
+      commit,
+      isCurrent,
+      review: workLoop.review,
+    });
+    return withTestProblem(result, outcome.verdict);
   }
 
-  #stepParts(workspace: Workspace, sandbox: Sandbox): JobParts & StepParts {
+  #createStepDeps(workspace: Workspace, sandbox: Sandbox): JobDeps & StepDeps {
     return {
-      ...this.#parts,
+      ...this.#deps,
       workspace,
       sandbox,
       openSandbox: () => this.#openSandbox(),
-      markPrefix: this.#mark,
+      processTagPrefix: this.#processTagPrefix,
       signal: this.#signal,
       onEvent: (event) => this.#onEvent(event),
-      say: (text) => this.#say(text),
+      reportProgress: (text) => this.#reportProgress(text),
     };
   }
 
   #openSandbox(): Sandbox {
-    return this.#parts.sandboxes.open((line) => this.#say(line));
+    return this.#deps.sandboxes.open((line) => this.#reportProgress(line));
   }
 
-  async #specialistFor({ clone }: Workspace): Promise<Specialist> {
-    const { specialist, notes } = await chooseSpecialist(this.#job.task, this.#parts.specialists, clone, {
-      model: this.#parts.model,
+  async #chooseSpecialist({ clone }: Workspace): Promise<Specialist> {
+    const { specialist, notes } = await chooseSpecialist(this.#job.task, this.#deps.specialists, clone, {
+      model: this.#deps.model,
       hasFailed: hasFailedBefore(this.#job),
     });
-    for (const note of notes) this.#note(note);
+    for (const note of notes) this.#writeLog(note);
     return specialist;
   }
 
-  #checkpointerFor(workspace: Workspace, { session }: Executor): Checkpointer {
-    const { files, checkpointEveryMs: everyMs } = this.#parts;
+  #createCheckpointer(workspace: Workspace, { session }: Executor): Checkpointer {
+    const { files, checkpointEveryMs: intervalMs } = this.#deps;
     return new Checkpointer({
       job: this.#job,
       workspace,
       sessionKind: session,
       files,
-      everyMs,
+      intervalMs,
       report: this.#report,
-      heard: () => this.notes.known,
-      whileSuspended: (read) => whileSuspended(new ProcessTree(this.#mark), read),
-      note: (text) => this.#note(text),
+      acknowledgedKeys: () => this.notes.acknowledgedKeys,
+      whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
+      log: (text) => this.#writeLog(text),
     });
   }
 
   /**
-   * Adds the results of the tests and of the review to the commit. Both could write to the repository that contains the
-   * commit, so that is created again too.
+   * Adds the test and review results to the commit. The tests and the review could write to the repository that holds
+   * the commit, so that repository is recreated too.
    */
-  async #withChecks(workspace: Workspace, work: Finished): Promise<CommitId> {
+  async #addCheckResults(workspace: Workspace, work: FinishedOutcome): Promise<CommitId> {
     if (!isSaved(work) && workspace.reviewTrailer === null) return work.commit;
     return workspace.recreateCommit(work.commit, isVerified(work.verdict), this.#signal);
   }
 
   /**
-   * I3: the commit carries this attempt's number, even if an earlier attempt did the work, because the fence compares
-   * attempt numbers.
+   * Publishes work that an earlier attempt finished. The commit still carries this attempt's number, because the fence
+   * compares attempt numbers (I3).
    */
-  async #publishSaved(workspace: Workspace, { attempt }: Checkpoint, means: AttemptResources): Promise<Ending> {
-    this.#say(`publishing what attempt ${attempt} has finished`);
+  async #publishSaved(
+    workspace: Workspace,
+    { attempt }: Checkpoint,
+    resources: AttemptResources,
+  ): Promise<AttemptResult> {
+    this.#reportProgress(`publishing what attempt ${attempt} has finished`);
     const verified = workspace.saved?.verified ?? null;
     const snapshot = await workspace.snapshot(this.#signal, verified);
-    if (snapshot.type === 'unchanged') return this.#unchanged(null, workspace, means.publisher);
-    if (snapshot.type === 'complaint') return failed(describeWorkProblem(snapshot.complaint), this.#costUsd);
-    return this.#publish(workspace, means, {
+    if (snapshot.type === 'unchanged') return this.#endUnchanged(null, workspace, resources.publisher);
+    if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#costUsd);
+    return this.#publish(workspace, resources, {
       commit: snapshot.commit,
       isCurrent: await workspace.fetch(this.#signal),
       summary: null,
-      verdict: verdictOf(verified),
+      verdict: verdictFromTrailer(verified),
       review: workspace.reviewTrailer,
     });
   }
 
-  async #publish(workspace: Workspace, means: AttemptResources, work: FinishedWork): Promise<Ending> {
-    const parts = { ...means, task: this.#job.task, workspace, signal: this.#signal };
-    return this.#withCost(await publishWork({ ...parts, say: (text) => this.#say(text) }, work));
+  async #publish(workspace: Workspace, resources: AttemptResources, work: FinishedWork): Promise<AttemptResult> {
+    const deps = { ...resources, task: this.#job.task, workspace, signal: this.#signal };
+    return this.#withCost(await publishWork({ ...deps, reportProgress: (text) => this.#reportProgress(text) }, work));
   }
 
-  /** Ends an attempt in which the agent changed nothing. Reviewers get a reply anyway. */
-  async #unchanged(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<Ending> {
+  /** Ends an attempt in which the agent changed nothing. A review follow-up still replies to the reviewers. */
+  async #endUnchanged(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
     const { source } = this.#job.task.body;
     if (source.type === 'pull' && source.why === 'reviews') {
       const description: WorkDescription = { summary, verdict: { type: 'not-run', reason: null }, files: [] };
       return this.#withCost(await publisher.reply(base.commit, description));
     }
-    return unchanged(summary, this.#costUsd, source.type !== 'pull');
+    return unchangedResult(summary, this.#costUsd, source.type !== 'pull');
   }
 
-  #unfinished(outcome: Exclude<WorkOutcome, { type: 'finished' | 'unchanged' }>): Ending {
+  #toUnfinishedResult(outcome: Exclude<WorkOutcome, { type: 'finished' | 'unchanged' }>): AttemptResult {
     switch (outcome.type) {
       case 'failed':
-        // If the agent ignored what it was told to fix, another attempt would cost as much and probably do the same.
-        return failed(outcome.reason, this.#costUsd, outcome.isIgnored);
+        // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
+        // same.
+        return failedResult(outcome.reason, this.#costUsd, outcome.isIgnored);
       case 'asked':
-        return { ...failed(`the agent asks: ${outcome.question}`, this.#costUsd, true), question: outcome.question };
+        return {
+          ...failedResult(`the agent asks: ${outcome.question}`, this.#costUsd, true),
+          question: outcome.question,
+        };
       case 'quota':
         return { ...outcome, costUsd: this.#costUsd };
       case 'interrupted':
@@ -356,19 +386,19 @@ export class JobRun {
   #onEvent(event: ExecutorEvent): void {
     switch (event.type) {
       case 'progress':
-        return this.#progress.say(event.text);
+        return this.#progress.update(event.text);
       case 'output':
-        return this.#log?.write(printable(event.line));
+        return this.#log?.write(stripControlCharacters(event.line));
       case 'denied':
-        return this.#say(`not allowed: ${event.tool}, ${event.detail}`);
+        return this.#reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
       default:
-        this.#usage.take(event);
-        // The core counts the day's costs from these reports.
-        this.#progress.again();
+        this.#usage.record(event);
+        // Resend the progress with the new cost: the core computes the daily cost from progress reports.
+        this.#progress.resend();
     }
   }
 
-  #publisher(forge: Forge): Publisher {
+  #createPublisher(forge: Forge): Publisher {
     return new Publisher({
       job: this.#job,
       event: this.#event,
@@ -378,35 +408,39 @@ export class JobRun {
       report: this.#report,
       costUsd: () => this.#costUsd,
       models: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#usage.models])],
-      backoffMs: this.#parts.backoffMs,
+      backoffMs: this.#deps.backoffMs,
       signal: this.#signal,
     });
   }
 
-  #withCost(published: Published): Ending {
+  #withCost(published: PublishOutcome): AttemptResult {
     return published.type === 'done' || published.type === 'failed'
       ? { ...published, costUsd: this.#costUsd }
       : published;
   }
 
-  #withFolder(ending: Ending): Ending {
-    return ending.type === 'failed' && this.#keptIn !== null ? { ...ending, keptIn: this.#keptIn } : ending;
+  #withKeptFolder(result: AttemptResult): AttemptResult {
+    return result.type === 'failed' && this.#keptFolder !== null ? { ...result, keptIn: this.#keptFolder } : result;
   }
 
-  #endingOf(error: unknown): Ending {
-    const ending = endingOf(error, this.#costUsd, this.#isSaved || this.#work?.hasBegun !== true);
-    if (ending.type !== 'refused') return ending;
-    // A cause holds only a short text, so the log gets the whole error.
-    this.#note(String(error));
-    return this.#job.task.body.repository.type === 'github' ? refused(causeOnGitHub(ending.why)) : ending;
+  #errorToResult(error: unknown): AttemptResult {
+    const result = errorToAttemptResult(
+      error,
+      this.#costUsd,
+      this.#isSaved || this.#workLoop?.hasAgentStarted !== true,
+    );
+    if (result.type !== 'refused') return result;
+    // The reported cause holds only a short text, so log the full error.
+    this.#writeLog(String(error));
+    return this.#job.task.body.repository.type === 'github' ? refusedResult(toGitHubCause(result.why)) : result;
   }
 
-  #say(text: string): void {
-    this.#note(text);
-    this.#progress.say(text);
+  #reportProgress(text: string): void {
+    this.#writeLog(text);
+    this.#progress.update(text);
   }
 
-  #note(text: string): void {
-    this.#log?.write(`[mesh] ${printable(text)}`);
+  #writeLog(text: string): void {
+    this.#log?.write(`[mesh] ${stripControlCharacters(text)}`);
   }
 }

@@ -1,102 +1,103 @@
 import type { Task } from '../../protocol/record.ts';
-import { commentIn, type Note } from '../../protocol/values/notes.ts';
-import type { Words } from '../executors/executor.ts';
-import { saidText } from './prompt.ts';
+import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
+import type { NoteChannel } from '../executors/executor.ts';
+import { formatNotes } from './prompt.ts';
 
 /**
- * What people say to the agent of one attempt.
+ * The notes that users send to the agent of one attempt. A note is first queued, then pending, then acknowledged.
  *
- *   queued ─→ waiting ─→ heard
- *
- * Notes are queued until the agent begins. After that, each is promised to the agent: it hears them while it works, or in
- * another run before its work is tested. Once the work is finished, further ones are ignored.
+ * Notes are queued until the agent starts. From then on, delivery of each note is promised: the agent gets it while it
+ * works, or in another run before its work is tested. Notes that arrive after the work is finished are ignored.
  */
-export class Notes implements Words {
+export class Notes implements NoteChannel {
   readonly #task: Task;
-  readonly #given: readonly Note[];
-  /** Gets the keys of all notes that are promised. */
-  readonly #promise: (keys: readonly string[]) => void;
+  readonly #initialNotes: readonly Note[];
+  /** Called with the keys of all notes whose delivery is promised. */
+  readonly #onPromised: (keys: readonly string[]) => void;
   #state: 'queuing' | 'open' | 'closed' = 'queuing';
-  #waiting: readonly Note[];
-  #heard: readonly Note[] = [];
-  #tell: Parameters<Words['listen']>[0] | null = null;
+  #pending: readonly Note[];
+  #acknowledged: readonly Note[] = [];
+  #listener: Parameters<NoteChannel['subscribe']>[0] | null = null;
 
-  /** `given` are promised already: the job began with them. */
-  constructor(task: Task, given: readonly Note[], promise: (keys: readonly string[]) => void) {
+  /** `initialNotes` came with the job, so their delivery is already promised. */
+  constructor(task: Task, initialNotes: readonly Note[], onPromised: (keys: readonly string[]) => void) {
     this.#task = task;
-    this.#given = given;
-    this.#waiting = given;
-    this.#promise = promise;
+    this.#initialNotes = initialNotes;
+    this.#pending = initialNotes;
+    this.#onPromised = onPromised;
   }
 
   add(note: Note): void {
     if (this.#state === 'closed') return;
-    this.#waiting = [...this.#waiting, note];
+    this.#pending = [...this.#pending, note];
     if (this.#state === 'queuing') return;
-    this.#report();
-    this.#tell?.({ key: note.key, text: saidText(this.#task, [note]) });
+    this.#reportPromised();
+    this.#listener?.({ key: note.key, text: formatNotes(this.#task, [note]) });
   }
 
-  /** The agent begins. `known` are the keys of the notes that are in the session which it continues. */
-  open(known: readonly string[]): void {
-    const isKnown = ({ key }: Note): boolean => known.includes(key);
-    this.#heard = this.#waiting.filter(isKnown);
-    this.#waiting = this.#waiting.filter((note) => !isKnown(note));
+  /** Call this when the agent starts. `sessionKeys` identifies the notes that are already in the resumed session. */
+  open(sessionKeys: readonly string[]): void {
+    const isInSession = ({ key }: Note): boolean => sessionKeys.includes(key);
+    this.#acknowledged = this.#pending.filter(isInSession);
+    this.#pending = this.#pending.filter((note) => !isInSession(note));
     this.#state = 'open';
-    if (this.#waiting.length + this.#heard.length > 0) this.#report();
+    if (this.#pending.length + this.#acknowledged.length > 0) this.#reportPromised();
   }
 
-  /** The work is finished. Breaks the promise if the agent could not go on. */
+  /** Call this when the work is finished. Withdraws the promise for notes that the agent never received. */
   close(): void {
     if (this.#state !== 'open') return;
     this.#state = 'closed';
-    const isBroken = this.#waiting.length > 0;
-    this.#waiting = [];
-    if (isBroken) this.#report();
+    const hasUndelivered = this.#pending.length > 0;
+    this.#pending = [];
+    if (hasUndelivered) this.#reportPromised();
   }
 
-  /** Whether the agent has to be told something. */
-  get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+  /** Whether any note still has to be delivered. */
+  get hasPending(): boolean {
+    return this.#pending.length > 0;
   }
 
   /** The keys of the notes in the agent's session. */
-  get known(): readonly string[] {
-    return this.#heard.map(({ key }) => key);
+  get acknowledgedKeys(): readonly string[] {
+    return this.#acknowledged.map(({ key }) => key);
   }
 
-  /** The comments on GitHub that the work answers. */
+  /** The ids of the GitHub comments that the work answers. */
   get comments(): readonly number[] {
-    const heard = this.#state === 'queuing' ? this.#given : this.#heard;
-    return heard.flatMap(({ key }) => commentIn(key) ?? []);
+    const notes = this.#state === 'queuing' ? this.#initialNotes : this.#acknowledged;
+    return notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
   }
 
-  /** The words that the agent has. */
+  /** The text of the acknowledged notes. */
   get text(): string {
-    return saidText(this.#task, this.#heard);
+    return formatNotes(this.#task, this.#acknowledged);
   }
 
-  /** The words that the agent has, and those that it has not. Taking them is hearing them. */
-  take(): { readonly known: string; readonly news: string } {
-    const [known, news] = [this.text, saidText(this.#task, this.#waiting)];
-    for (const { key } of this.#waiting) this.heard(key);
-    return { known, news };
+  /**
+   * Returns the text of the acknowledged notes (`known`) and of the pending notes (`news`), then acknowledges the
+   * pending notes.
+   */
+  take(): { readonly acknowledgedKeys: string; readonly news: string } {
+    const [known, news] = [this.text, formatNotes(this.#task, this.#pending)];
+    for (const { key } of this.#pending) this.acknowledge(key);
+    return { acknowledgedKeys: known, news };
   }
 
-  listen(tell: Parameters<Words['listen']>[0]): () => void {
-    this.#tell = tell;
-    for (const note of this.#waiting) tell({ key: note.key, text: saidText(this.#task, [note]) });
+  subscribe(listener: Parameters<NoteChannel['subscribe']>[0]): () => void {
+    this.#listener = listener;
+    for (const note of this.#pending) listener({ key: note.key, text: formatNotes(this.#task, [note]) });
     return () => {
-      this.#tell = null;
+      this.#listener = null;
     };
   }
 
-  heard(key: string): void {
-    this.#heard = [...this.#heard, ...this.#waiting.filter((note) => note.key === key)];
-    this.#waiting = this.#waiting.filter((note) => note.key !== key);
+  acknowledge(key: string): void {
+    this.#acknowledged = [...this.#acknowledged, ...this.#pending.filter((note) => note.key === key)];
+    this.#pending = this.#pending.filter((note) => note.key !== key);
   }
 
-  #report(): void {
-    this.#promise([...this.#heard, ...this.#waiting].map(({ key }) => key));
+  #reportPromised(): void {
+    this.#onPromised([...this.#acknowledged, ...this.#pending].map(({ key }) => key));
   }
 }

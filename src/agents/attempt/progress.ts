@@ -1,44 +1,44 @@
 import { oneLine } from '../../base/lines.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 
-const EveryMs = 200;
+const intervalMs = 200;
 
 /**
- * Limits an agent's progress reports to one every `EveryMs`. The latest text wins. The last one is always sent, unless
- * `close` comes first.
+ * Throttles an agent's progress reports to one per `intervalMs`. The latest text wins, and is always sent unless
+ * `close` is called first.
  */
-export class ProgressTeller {
-  readonly #tell: (text: string) => void;
-  #next: string | null = null;
-  #last = '';
+export class ProgressThrottle {
+  readonly #send: (text: string) => void;
+  #pendingText: string | null = null;
+  #lastSentText = '';
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(tell: (text: string) => void) {
-    this.#tell = tell;
+  constructor(send: (text: string) => void) {
+    this.#send = send;
   }
 
-  say(text: string): void {
-    this.#next = oneLine(text, Limits.line);
+  update(text: string): void {
+    this.#pendingText = oneLine(text, Limits.line);
     if (this.#timer !== null) return;
     this.#flush();
   }
 
-  /** Reports the same text again, because the cost that is sent with it has changed. */
-  again(): void {
-    this.say(this.#next ?? this.#last);
+  /** Resends the latest text, because the cost that is sent with it has changed. */
+  resend(): void {
+    this.update(this.#pendingText ?? this.#lastSentText);
   }
 
   close(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#next = null;
+    this.#pendingText = null;
   }
 
   #flush(): void {
     this.#timer = null;
-    if (this.#next === null) return;
-    this.#tell(this.#next);
-    this.#last = this.#next;
-    this.#next = null;
-    this.#timer = setTimeout(() => this.#flush(), EveryMs);
+    if (this.#pendingText === null) return;
+    this.#send(this.#pendingText);
+    this.#lastSentText = this.#pendingText;
+    this.#pendingText = null;
+    this.#timer = setTimeout(() => this.#flush(), intervalMs);
   }
 }

@@ -1,20 +1,20 @@
 import type { Task } from '../../protocol/record.ts';
 
-const mark = 'QUESTION:';
+const questionPrefix = 'QUESTION:';
 
-/** How any agent asks a person. */
-export const askingText = `Only if you cannot go on without an answer from a person, stop, and end your last message with a line that starts with \`${mark}\`.`;
+/** The part of the prompt that tells an agent how to ask the user a question. */
+export const questionInstruction = `Only if you cannot go on without an answer from a person, stop, and end your last message with a line that starts with \`${questionPrefix}\`.`;
 
-/** The question at the end of an agent's last message, which may have several lines. Null if it asks nothing. */
-export function questionIn(summary: string | null): string | null {
+/** Returns the question (possibly several lines) at the end of an agent's last message, or null if there is none. */
+export function parseQuestion(summary: string | null): string | null {
   const lines = (summary ?? '').trimEnd().split('\n');
-  const start = lines.findLastIndex((line) => line.startsWith(mark));
-  const question = start < 0 ? '' : lines.slice(start).join('\n').slice(mark.length).trim();
+  const start = lines.findLastIndex((line) => line.startsWith(questionPrefix));
+  const question = start < 0 ? '' : lines.slice(start).join('\n').slice(questionPrefix.length).trim();
   return question === '' ? null : question;
 }
 
-/** What people answered, or said without a question, for the next agent. Empty if they said nothing. */
-export const answersText = ({ body: { answers = [] } }: Pick<Task, 'body'>): string =>
+/** Formats the users' answers and unprompted comments for the next agent. Returns an empty string if there are none. */
+export const formatAnswers = ({ body: { answers = [] } }: Pick<Task, 'body'>): string =>
   answers
     .map(({ question, answer }) =>
       question === '' ? `People have also said:\n\n${answer}\n` : `You asked: ${question}\nThe answer is: ${answer}\n`,

@@ -1,74 +1,76 @@
 import { secrets } from '../../base/secrets/secrets.ts';
 import { spawn } from '../../base/supervisor.ts';
-import { markGit } from '../../git/git.ts';
+import { setGitProcessTag } from '../../git/git.ts';
 import type {
   AgentReport,
   AgentRunner,
-  Aptitude,
   Job,
-  LogPiece,
+  LogChunk,
   LogQuery,
-  NoLog,
+  LogUnavailable,
   PublishStep,
+  RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
 import type { Repository } from '../../protocol/record.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
-import type { ReviewNews } from '../../protocol/values/review.ts';
-import { removeProjects } from '../../sandbox/processes/containers.ts';
+import type { ReviewUpdate } from '../../protocol/values/review.ts';
+import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
-import { endingOf, refused } from '../ending.ts';
+import { errorToAttemptResult, refusedResult } from '../ending.ts';
 import type { Executor } from '../executors/executor.ts';
-import { reviewForOthers } from '../review/for-others.ts';
+import { reviewForPeer } from '../review/for-others.ts';
 import type { GiveReview } from '../review/ports.ts';
-import { type JobParts, partsOf } from './job-parts.ts';
+import { createJobDeps, type JobDeps } from './job-parts.ts';
 import { JobRun } from './job-run.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
-/** How often to look for logs that are old, or too many. */
-const pruneEveryMs = 3_600_000;
+/** Minimum time between two prunings of the logs. */
+const pruneIntervalMs = 3_600_000;
 
 /**
- * Runs this PC's attempts. First it removes the folders and processes that an earlier process of this home left behind.
+ * Runs this PC's attempts. At startup, it removes the folders and processes that a previous peer process left behind.
  */
 export class Runner implements AgentRunner {
-  readonly #parts: JobParts;
+  readonly #deps: JobDeps;
   readonly #jobs = new Map<RunId, { readonly job: JobRun; readonly ended: Promise<void> }>();
-  #sweeping: Promise<void> | null = null;
-  /** The reviews for other PCs that are under way. */
-  readonly #reviews = new Map<Promise<ReviewNews>, AbortController>();
+  #cleanupPromise: Promise<void> | null = null;
+  /** The running reviews for other PCs. */
+  readonly #reviews = new Map<Promise<ReviewUpdate>, AbortController>();
   #closing = false;
   #prunedAt = 0;
 
   constructor(options: AgentRunnerOptions) {
-    this.#parts = partsOf(options);
-    markGit(`${this.#parts.markPrefix}git`);
-    spawn('cleaning up after the last run', () => this.#swept);
+    this.#deps = createJobDeps(options);
+    setGitProcessTag(`${this.#deps.processTagPrefix}git`);
+    spawn('cleaning up after the last run', () => this.#cleanupDone);
   }
 
-  /** No job starts before the sweep has succeeded. If it fails, the next job tries it again. */
-  get #swept(): Promise<void> {
-    this.#sweeping ??= this.#sweep().catch((error: unknown) => {
-      this.#sweeping = null;
+  /**
+   * Resolves when the startup cleanup has succeeded. Every job awaits this, and the next job retries a failed cleanup.
+   */
+  get #cleanupDone(): Promise<void> {
+    this.#cleanupPromise ??= this.#cleanUpLeftovers().catch((error: unknown) => {
+      this.#cleanupPromise = null;
       throw error;
     });
-    return this.#sweeping;
+    return this.#cleanupPromise;
   }
 
   start(job: Job, onReport: (report: AgentReport) => void): void {
-    // All PCs of the mesh see the reports.
-    const report = (told: AgentReport): void => onReport(secrets.hideIn(told));
+    // Redact secrets: every PC of the mesh sees the reports.
+    const report = (unredacted: AgentReport): void => onReport(secrets.redactDeep(unredacted));
     if (this.#closing || this.#jobs.has(job.run)) {
       const code = this.#closing ? 'draining' : 'other';
-      setImmediate(() => report(refused({ code })));
+      setImmediate(() => report(refusedResult({ code })));
       return;
     }
-    const executor = this.#parts.next.find(({ name }) => name === job.agent) ?? this.#parts.executor;
-    const run = new JobRun(job, { ...this.#parts, executor }, report);
-    const ended = this.#run(run).then((ending) => {
+    const executor = this.#deps.extraExecutors.find(({ name }) => name === job.agent) ?? this.#deps.executor;
+    const run = new JobRun(job, { ...this.#deps, executor }, report);
+    const ended = this.#run(run).then((result) => {
       this.#jobs.delete(job.run);
-      report(ending);
+      report(result);
     });
     this.#jobs.set(job.run, { job: run, ended });
   }
@@ -77,7 +79,7 @@ export class Runner implements AgentRunner {
     this.#jobs.get(run)?.job.grant(step, validMs);
   }
 
-  tell(run: RunId, note: Note): void {
+  deliverNote(run: RunId, note: Note): void {
     this.#jobs.get(run)?.job.notes.add(note);
   }
 
@@ -85,75 +87,75 @@ export class Runner implements AgentRunner {
     this.#jobs.get(run)?.job.stop(reason);
   }
 
-  ended(): void {
-    // The next start removes what cannot be removed now.
+  onTaskEnded(): void {
+    // If a clone cannot be removed now, the peer removes it at its next start.
     spawn('removing clones', async () => {
-      await this.#swept;
-      await this.#parts.workspaces.clean();
-      await this.#prune();
+      await this.#cleanupDone;
+      await this.#deps.workspaces.clean();
+      await this.#pruneLogs();
     });
   }
 
-  aptitude(repository: Repository): Aptitude {
-    return this.#parts.access.aptitude(repository);
+  aptitude(repository: Repository): RepositoryFitness {
+    return this.#deps.access.aptitude(repository);
   }
 
-  /** Reads a piece of the log of an attempt on this PC. */
-  readLog(query: LogQuery): Promise<LogPiece | NoLog> {
-    return this.#parts.logs.read(query);
+  /** Reads a chunk of the log of an attempt on this PC. */
+  readLog(query: LogQuery): Promise<LogChunk | LogUnavailable> {
+    return this.#deps.logs.read(query);
   }
 
-  /** Reviews the work of another PC. */
-  readonly review: GiveReview = (task, request, from, onNews, asked) => {
-    const found = [this.#parts.executor, ...this.#parts.next].find(
-      (one): one is Executor => !('reason' in one) && one.name === request.agent,
+  /** Reviews the work of another PC. Returns null if this PC lacks the agent, is closing, or is already reviewing. */
+  readonly review: GiveReview = (task, request, from, onUpdate, callerSignal) => {
+    const executor = [this.#deps.executor, ...this.#deps.extraExecutors].find(
+      (candidate): candidate is Executor => !('reason' in candidate) && candidate.name === request.agent,
     );
-    if (found === undefined || this.#closing || this.#reviews.size > 0) return null;
-    const stop = new AbortController();
-    const signal = AbortSignal.any([asked, stop.signal]);
-    const review = this.#swept.then(() =>
-      reviewForOthers(this.#parts, { task, request, from, executor: found, onNews, signal }),
+    if (executor === undefined || this.#closing || this.#reviews.size > 0) return null;
+    const controller = new AbortController();
+    const signal = AbortSignal.any([callerSignal, controller.signal]);
+    const review = this.#cleanupDone.then(() =>
+      reviewForPeer(this.#deps, { task, request, from, executor: executor, onNews: onUpdate, signal }),
     );
-    this.#reviews.set(review, stop);
+    this.#reviews.set(review, controller);
     return review.finally(() => this.#reviews.delete(review));
   };
 
-  /** Stops every run. Resolves when nothing is left of them. */
+  /** Stops all jobs and reviews. Resolves when they have ended and are cleaned up. */
   async close(): Promise<void> {
     this.#closing = true;
-    for (const stop of this.#reviews.values()) stop.abort();
+    for (const controller of this.#reviews.values()) controller.abort();
     for (const { job } of this.#jobs.values()) job.stop('superseded');
     await Promise.allSettled(this.#reviews.keys());
     await Promise.all([...this.#jobs.values()].map(({ ended }) => ended));
-    await this.#sweeping?.catch(() => {});
-    await this.#parts.warm.close();
+    await this.#cleanupPromise?.catch(() => {});
+    await this.#deps.warm.close();
   }
 
   async #run(run: JobRun) {
     try {
-      await this.#swept;
+      await this.#cleanupDone;
       return await run.run();
     } catch (error) {
-      return endingOf(error, null);
+      return errorToAttemptResult(error, null);
     }
   }
 
-  async #sweep(): Promise<void> {
-    // Supervisors kill what a dead peer left running. This kills the rest: git processes, and agents whose supervisor
-    // was killed too.
-    await new ProcessTree(this.#parts.markPrefix).kill();
-    await removeProjects(this.#parts.markPrefix);
-    await this.#parts.workspaces.sweep();
-    await this.#prune();
-    // No job has to wait for this.
-    spawn('removing old setups', () => this.#parts.warm.prune());
-    spawn('removing old mirrors', () => this.#parts.mirrors.prune());
+  async #cleanUpLeftovers(): Promise<void> {
+    // Supervisors kill most processes of a dead peer. Kill the remaining ones: git processes, and agents whose
+    // supervisor was killed too.
+    await new ProcessTree(this.#deps.processTagPrefix).kill();
+    await removeComposeProjects(this.#deps.processTagPrefix);
+    await this.#deps.workspaces.sweep();
+    await this.#pruneLogs();
+    // Run these in the background: jobs need not wait for them.
+    spawn('removing old setups', () => this.#deps.warm.prune());
+    spawn('removing old mirrors', () => this.#deps.mirrors.prune());
   }
 
-  /** Removes old logs, at most once an hour. A peer may run for months, so its start is not enough. */
-  async #prune(): Promise<void> {
-    if (this.#prunedAt > 0 && performance.now() - this.#prunedAt < pruneEveryMs) return;
+  /** Deletes old logs, at most once an hour. A peer may run for months, so pruning only at startup is not enough. */
+  async #pruneLogs(): Promise<void> {
+    if (this.#prunedAt > 0 && performance.now() - this.#prunedAt < pruneIntervalMs) return;
     this.#prunedAt = performance.now();
-    await this.#parts.logs.prune((task) => this.#parts.fateOf(task as TaskId) === 'open');
+    await this.#deps.logs.prune((task) => this.#deps.fateOf(task as TaskId) === 'open');
   }
 }

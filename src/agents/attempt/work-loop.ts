@@ -1,45 +1,56 @@
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
-import { onlyWorkflows } from '../../git/commit/workflows.ts';
-import { hasFilledDisk, SpaceWatch } from '../../git/space.ts';
-import { testMs } from '../../project/shell/shell.ts';
+import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
+import { DiskSpaceMonitor, hasFilledDisk } from '../../git/space.ts';
+import { testTimeoutMs } from '../../project/shell/shell.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { PcTrouble } from '../../sandbox/pc-trouble.ts';
+import { HostFaultError } from '../../sandbox/pc-trouble.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
-import { remarksFor } from '../review/remarks.ts';
+import { remarksPrompt } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/second-look.ts';
-import { afterFailure } from '../specialists/model.ts';
+import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests, ChangeUnderTest } from '../testing/attempt-tests.ts';
-import { describeVerdict, fixText } from '../testing/verdict-text.ts';
+import { describeVerdict, fixTestsPrompt } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
-import type { JobParts, StepParts } from './job-parts.ts';
+import type { JobDeps, StepDeps } from './job-parts.ts';
 import type { Notes } from './notes.ts';
-import { type About, goOnText, handoverText, moreText, promptFor, rulesFor, taskText } from './prompt.ts';
-import { type PullTemplate, pullTemplateIn } from './pull-template.ts';
-import { questionIn } from './questions.ts';
+import {
+  buildFollowUpPrompt,
+  buildHandoverPrompt,
+  buildPrompt,
+  buildPromptHeader,
+  buildResumePrompt,
+  type PromptContext,
+  taskText,
+} from './prompt.ts';
+import { findPullTemplate, type PullTemplate } from './pull-template.ts';
+import { parseQuestion } from './questions.ts';
 
-export interface WorkParts extends StepParts, Pick<JobParts, 'reviewer' | 'askForReview' | 'verify'> {
+export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askForReview' | 'verify'> {
   readonly job: Job;
   readonly executor: Executor;
   readonly specialist: Specialist;
   readonly tests: AttemptTests;
-  /** The organization's template for pull requests, for repositories without one. */
+  /** Returns the organization's pull request template, used if the repository has none. */
   readonly defaultTemplate: () => Promise<string | null>;
   readonly checkpointer: Checkpointer;
   readonly notes: Notes;
-  /** What the forge demands of the commits, and why it has refused them. */
+  /** Notes for the agent: the forge's rules for commits, and why it rejected earlier ones. */
   readonly publishingNotes: readonly string[];
 }
 
-/** `commit` is in the workspace's `publishDir`. If there is a verdict, the tests could write to that repository. */
-export interface Finished {
+/**
+ * Work that is ready to publish. `commit` is in the workspace's `publishDir`. If tests ran, they had write access to
+ * that repository.
+ */
+export interface FinishedOutcome {
   readonly type: 'finished';
   readonly summary: string | null;
   readonly commit: CommitId;
@@ -47,86 +58,87 @@ export interface Finished {
 }
 
 export type WorkOutcome =
-  | Finished
+  | FinishedOutcome
   | { readonly type: 'unchanged'; readonly summary: string | null }
-  /** `isSaved`: the work was saved before the tests started. */
+  /** `isSaved`: the work was checkpointed before the tests started. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
-  /** `isIgnored`: the agent did not fix its work although it was told as often as allowed. */
+  /** `isIgnored`: the agent did not fix its work within the allowed number of fix requests. */
   | { readonly type: 'failed'; readonly reason: string; readonly isIgnored?: boolean }
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
 
-/** A result that can be published, a complaint about work that cannot, or the end of the attempt. */
-type Judged = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
+/** The result of checking the agent's work: an outcome of the attempt, or a problem that prevents publishing. */
+type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
-/** Whether the work was saved before the tests ran. What the tests have changed since then is not worth saving. */
+/**
+ * Whether the work was checkpointed before the tests ran. Later changes come from the tests and are not worth saving.
+ */
 export function isSaved(outcome: WorkOutcome): boolean {
   if (outcome.type === 'interrupted') return outcome.isSaved;
   return outcome.type === 'finished' && (outcome.verdict.type !== 'not-run' || outcome.verdict.tail !== undefined);
 }
 
 /**
- * The work in an attempt's clone, from the start of the agent to the last test.
+ * Drives the work in an attempt's clone, from the start of the agent to the last test: run the agent, commit, run the
+ * tests, review.
  *
- *   agent ─→ commit ─→ verify ─→ review ─→ finished
- *     ├─── what fails ────┤        │       at most `verify.maxFixes` times
- *     ├─ what people say ─┘        │
- *     └───────── remarks ──────────┘       once
- *
- * All runs of the agent share the attempt's time and budget.
+ * The agent runs again to fix problems (at most `verify.maxFixes` times), to receive new notes from users, and to
+ * address review remarks (once). All runs share the attempt's time and budget.
  */
 export class WorkLoop {
-  readonly #parts: WorkParts;
+  readonly #deps: WorkLoopDeps;
   readonly #runs: AgentRuns;
   /** Whether the last checkpoint contains all work that is worth saving. */
   #isSaved = false;
-  /** Whether the agent has reported something or has ended. From then on, it may have caused any error. */
-  hasBegun = false;
+  /** True once the agent has emitted an event or ended. From then on, the agent may be the cause of any error. */
+  hasAgentStarted = false;
   /**
-   * The fetch that has begun after the agent's last run, if nothing else runs before the work is published. Resolves
-   * with whether it was possible.
+   * The git fetch that started after the agent's last run, if publishing is the next step. Resolves with whether it
+   * succeeded.
    */
-  fetched: Promise<boolean> | null = null;
-  /** Whether everything was stopped because the agent has filled the disk. */
+  earlyFetch: Promise<boolean> | null = null;
+  /** Whether the attempt was aborted because the agent filled the disk. */
   hasFilledDisk = false;
   review: Review | null;
   #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
-  /** Whether the agent's last run has changed nothing. Another would cost as much, and do the same. */
+  /** True if the agent's last run changed nothing. Another run would cost as much and do the same. */
   #isStuck = false;
   #template: PullTemplate | null = null;
-  /** Whether the agent had to be told that its work is wrong. */
-  #hasFailed = false;
-  readonly #space: SpaceWatch;
+  /** Whether the agent was asked to fix a problem in its work. */
+  #neededFix = false;
+  readonly #diskWatch: DiskSpaceMonitor;
   readonly #signal: AbortSignal;
 
-  constructor(parts: WorkParts) {
-    this.#parts = parts;
-    this.review = parts.workspace.reviewTrailer;
-    this.#space = new SpaceWatch(parts.workspace.folder, parts.freeBytes);
-    this.#signal = AbortSignal.any([parts.signal, this.#space.signal]);
+  constructor(deps: WorkLoopDeps) {
+    this.#deps = deps;
+    this.review = deps.workspace.reviewTrailer;
+    this.#diskWatch = new DiskSpaceMonitor(deps.workspace.folder, deps.freeBytes);
+    this.#signal = AbortSignal.any([deps.signal, this.#diskWatch.signal]);
     const onEvent = (event: ExecutorEvent): void => {
-      this.hasBegun = true;
-      parts.onEvent(event);
+      this.hasAgentStarted = true;
+      deps.onEvent(event);
     };
-    this.#runs = new AgentRuns({ ...parts, signal: this.#signal, onEvent });
+    this.#runs = new AgentRuns({ ...deps, signal: this.#signal, onEvent });
   }
 
   async run(): Promise<WorkOutcome> {
     const outcome = await this.#run().finally(() => {
-      this.#space.close();
-      this.#parts.notes.close();
+      this.#diskWatch.close();
+      this.#deps.notes.close();
     });
-    const { reason } = this.#space;
-    if (reason === null || outcome.type === 'finished' || this.#parts.signal.aborted) return outcome;
-    this.hasFilledDisk = hasFilledDisk(await this.#parts.workspace.size());
-    if (!this.hasFilledDisk) throw new PcTrouble({ code: 'disk-full', said: reason }, reason);
+    const { reason } = this.#diskWatch;
+    if (reason === null || outcome.type === 'finished' || this.#deps.signal.aborted) return outcome;
+    this.hasFilledDisk = hasFilledDisk(await this.#deps.workspace.size());
+    if (!this.hasFilledDisk) throw new HostFaultError({ code: 'disk-full', said: reason }, reason);
     return { type: 'failed', reason };
   }
 
   async #run(): Promise<WorkOutcome> {
     try {
-      this.#template = await this.#templateFor(this.#parts.job.task);
-      const outcome = await this.#begin();
-      return outcome.type === 'finished' ? await this.#finish(outcome.summary) : this.#unfinished(outcome);
+      this.#template = await this.#findTemplate(this.#deps.job.task);
+      const outcome = await this.#runFirst();
+      return outcome.type === 'finished'
+        ? await this.#fixUntilDone(outcome.summary)
+        : this.#toUnfinishedOutcome(outcome);
     } catch (error) {
       if (!this.#signal.aborted) throw error;
       return { type: 'interrupted', isSaved: this.#isSaved };
@@ -134,38 +146,39 @@ export class WorkLoop {
   }
 
   /** Lets the agent fix its work, within the limits, until it can be published and its tests pass. */
-  async #finish(summary: string | null): Promise<WorkOutcome> {
-    const { workspace, verify, notes, say } = this.#parts;
-    let finished: Finished | null = null;
+  async #fixUntilDone(summary: string | null): Promise<WorkOutcome> {
+    const { workspace, verify, notes, reportProgress } = this.#deps;
+    let finished: FinishedOutcome | null = null;
     let isIgnored = false;
-    let [result, said] = [await this.#judge(summary), summary];
+    let [result, combinedSummary] = [await this.#commitAndTest(summary), summary];
     for (let fixes = 1; ; fixes += 1) {
       if (result.type === 'finished') finished = result;
-      const problem = problemIn(result);
-      const isOver =
+      const problem = buildFixPrompt(result);
+      const shouldGiveUp =
         problem !== null &&
-        !notes.isWaiting &&
+        !notes.hasPending &&
         (fixes > verify.maxFixes || (result.type === 'finished' && this.#isStuck));
-      isIgnored = isOver && fixes > 1;
-      if (isOver) break;
-      const review = problem === null && !notes.isWaiting ? await this.#reviewOnce(result) : null;
-      const told = problem ?? (review !== null ? remarksFor(review.said ?? '') : notes.isWaiting ? '' : null);
-      if (told === null || !this.#runs.canGoOn) {
-        if (review !== null) this.#keep({ ...review, isAnswered: false });
+      isIgnored = shouldGiveUp && fixes > 1;
+      if (shouldGiveUp) break;
+      const review = problem === null && !notes.hasPending ? await this.#reviewOnce(result) : null;
+      const feedback = problem ?? (review !== null ? remarksPrompt(review.said ?? '') : notes.hasPending ? '' : null);
+      if (feedback === null || !this.#runs.canContinue) {
+        if (review !== null) this.#saveReview({ ...review, isAnswered: false });
         break;
       }
-      if (result.type === 'finished') await workspace.leaveOutSince(result.commit, this.#signal);
-      this.#hasFailed ||= problem !== null;
+      if (result.type === 'finished') await workspace.markArtifactsSince(result.commit, this.#signal);
+      this.#neededFix ||= problem !== null;
       if (problem === null) fixes -= 1;
-      else say(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
-      const next = await this.#runAgent(told);
-      // Until now, the remarks would be lost with this PC, so the next attempt would have to ask for them again.
+      else reportProgress(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
+      const next = await this.#runAgent(feedback);
+      // Record the review only after the agent has run. If this PC dies earlier, the remarks are lost, and the next
+      // attempt must request a new review.
       if (review !== null && (next.type === 'finished' || next.type === 'failed'))
-        this.#keep({ ...review, isAnswered: next.type === 'finished' });
+        this.#saveReview({ ...review, isAnswered: next.type === 'finished' });
       if (next.type === 'failed') return this.#fallBack(result, finished, next.reason);
-      if (next.type !== 'finished') return this.#unfinished(next);
-      said = joined(said, next.summary);
-      result = await this.#judge(said);
+      if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
+      combinedSummary = joinSummaries(combinedSummary, next.summary);
+      result = await this.#commitAndTest(combinedSummary);
     }
     if (result.type !== 'complaint') return result;
     const outcome = this.#fallBack(result, finished, null);
@@ -173,173 +186,182 @@ export class WorkLoop {
   }
 
   /**
-   * Returns the review if there are remarks for the agent. Nothing is reviewed twice, unless people ask for more during
-   * the review. What is added to a pull request is read by people already.
+   * Runs the review, and returns it if it has remarks for the agent. The work is reviewed only once, unless users send
+   * notes during the review. Follow-ups are not reviewed, because users already read their pull request.
    */
-  async #reviewOnce(result: Judged): Promise<Review | null> {
-    const { job, reviewer, checkpointer, notes, say } = this.#parts;
-    const isOpen = job.task.body.source.type === 'pull';
-    if (reviewer === null || isOpen || this.review !== null || result.type !== 'finished') return null;
-    if (!this.#isSaved) await checkpointer.make(result.commit);
+  async #reviewOnce(result: CheckedWork): Promise<Review | null> {
+    const { job, reviewer, checkpointer, notes, reportProgress } = this.#deps;
+    const isFollowUp = job.task.body.source.type === 'pull';
+    if (reviewer === null || isFollowUp || this.review !== null || result.type !== 'finished') return null;
+    if (!this.#isSaved) await checkpointer.save(result.commit);
     this.#isSaved = true;
-    say(`${reviewer.name} reviews the change`);
-    const wanted = withMore(taskText(job.task), notes.text);
-    const own = { runs: this.#runs, work: checkpointer.latest, wanted, signal: this.#signal };
-    const parts = { ...this.#parts, reviewer, ...own };
-    const review = await reviewChange(parts, result.commit);
-    say(describeReview(review));
+    reportProgress(`${reviewer.name} reviews the change`);
+    const requestText = appendText(taskText(job.task), notes.text);
+    const reviewContext = { runs: this.#runs, work: checkpointer.latest, taskText: requestText, signal: this.#signal };
+    const deps = { ...this.#deps, reviewer, ...reviewContext };
+    const review = await reviewChange(deps, result.commit);
+    reportProgress(describeReview(review));
     if (review.remarks) return review;
-    if (!notes.isWaiting || !this.#runs.canGoOn) this.#keep(review);
+    if (!notes.hasPending || !this.#runs.canContinue) this.#saveReview(review);
     return null;
   }
 
-  #keep(review: Review): void {
+  #saveReview(review: Review): void {
     this.review = review;
-    this.#parts.workspace.reviewTrailer = review;
+    this.#deps.workspace.reviewTrailer = review;
   }
 
-  /** Falls back to the result of an earlier run of the agent. Fails if none could be published. */
-  #fallBack(last: Judged, finished: Finished | null, why: string | null): WorkOutcome {
+  /** Falls back to the result of an earlier run. Returns a failure if no run produced publishable work. */
+  #fallBack(lastResult: CheckedWork, finished: FinishedOutcome | null, runFailure: string | null): WorkOutcome {
     const reasons = [
-      ...(last.type === 'complaint' ? [describeWorkProblem(last.complaint)] : []),
-      ...(why ? [why] : []),
+      ...(lastResult.type === 'complaint' ? [describeWorkProblem(lastResult.complaint)] : []),
+      ...(runFailure ? [runFailure] : []),
     ];
     const reason = reasons.join('; after it was told: ');
     if (finished === null) return { type: 'failed', reason };
-    this.#parts.say(`the agent did not fix what is wrong: ${reason}`);
+    this.#deps.reportProgress(`the agent did not fix what is wrong: ${reason}`);
     return finished;
   }
 
-  #unfinished(outcome: Exclude<ExecutorOutcome, { type: 'finished' }>): WorkOutcome {
+  #toUnfinishedOutcome(outcome: Exclude<ExecutorOutcome, { type: 'finished' }>): WorkOutcome {
     return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isSaved } : outcome;
   }
 
-  /** Commits before the tests run, because files that the tests create are not part of the work. */
-  async #judge(summary: string | null): Promise<Judged> {
-    const { workspace, reviewer, tests, say } = this.#parts;
-    say('the agent has finished; committing its work');
-    // Without tests and a review, the work is published next.
-    if (tests.line === null && reviewer === null) this.fetched = workspace.fetch(this.#signal);
+  /**
+   * Commits and tests the agent's work. The commit comes first, because files that the tests create are not part of the
+   * work.
+   */
+  async #commitAndTest(summary: string | null): Promise<CheckedWork> {
+    const { workspace, reviewer, tests, reportProgress } = this.#deps;
+    reportProgress('the agent has finished; committing its work');
+    // With no tests and no review, publishing is next, so start its fetch now.
+    if (tests.commandLine === null && reviewer === null) this.earlyFetch = workspace.fetch(this.#signal);
     const snapshot = await workspace.snapshot(this.#signal);
-    if (snapshot.type === 'unchanged') return this.#unchanged(summary);
+    if (snapshot.type === 'unchanged') return this.#checkUnchanged(summary);
     if (snapshot.type === 'complaint') {
-      say(describeWorkProblem(snapshot.complaint));
+      reportProgress(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
     const { commit } = snapshot;
-    await this.#leaveOut(commit);
-    const verdict = await this.#verify(await tests.changeOf(commit, this.#signal));
-    say(describeVerdict(verdict));
+    await this.#excludeWorkflows(commit);
+    const verdict = await this.#verify(await tests.planChange(commit, this.#signal));
+    reportProgress(describeVerdict(verdict));
     return { type: 'finished', summary, commit, verdict };
   }
 
-  async #unchanged(summary: string | null): Promise<Judged> {
-    const { job, workspace, say } = this.#parts;
+  async #checkUnchanged(summary: string | null): Promise<CheckedWork> {
+    const { job, workspace, reportProgress } = this.#deps;
     // Not every comment on a pull request needs a change.
-    const isAnswer = job.task.body.source.type === 'pull';
-    const files = isAnswer ? [] : await workspace.unpublished(workspace.base.commit, this.#signal);
+    const isFollowUp = job.task.body.source.type === 'pull';
+    const files = isFollowUp ? [] : await workspace.findUnpublishedFiles(workspace.base.commit, this.#signal);
     if (files.length === 0) return { type: 'unchanged', summary };
-    const complaint: WorkProblem = { code: 'only-ignored', files };
-    say(describeWorkProblem(complaint));
-    return { type: 'complaint', complaint };
+    const problem: WorkProblem = { code: 'only-ignored', files };
+    reportProgress(describeWorkProblem(problem));
+    return { type: 'complaint', complaint: problem };
   }
 
-  /** Takes out workflow changes before the tests run, so that the tests see what is published. */
-  async #leaveOut(work: CommitId): Promise<void> {
-    const { job, workspace, checkpointer, say, onEvent } = this.#parts;
-    const { commit, leftOut } = await workspace.publishable(work, this.#signal);
+  /** Removes workflow changes before the tests run, so that the tests see exactly what is published. */
+  async #excludeWorkflows(work: CommitId): Promise<void> {
+    const { job, workspace, checkpointer, reportProgress, onEvent } = this.#deps;
+    const { commit, leftOut } = await workspace.toPublishable(work, this.#signal);
     if (leftOut === null) return;
-    say(`changes to workflows are not published without --allow-workflows: ${leftOut.files.join(', ')}`);
+    reportProgress(`changes to workflows are not published without --allow-workflows: ${leftOut.files.join(', ')}`);
     for (const line of leftOut.patch.split('\n')) onEvent({ type: 'output', line, stream: 'stdout' });
     if (commit !== null) return;
     // Saves the work with its workflow changes, so that a retry with `--allow-workflows` can publish it.
-    await checkpointer.make(work, true);
-    throw onlyWorkflows(job.task.id);
+    await checkpointer.save(work, true);
+    throw onlyWorkflowsError(job.task.id);
   }
 
-  /** Work that is as it was at the last test has the same verdict. */
+  /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
   async #verify(change: ChangeUnderTest): Promise<Verdict> {
-    const { job, tests, checkpointer } = this.#parts;
-    const last = this.#lastTested;
-    this.#isStuck = last?.content === change.content;
+    const { job, tests, checkpointer } = this.#deps;
+    const lastTested = this.#lastTested;
+    this.#isStuck = lastTested?.content === change.content;
     if (change.plan?.suites.length) {
-      await checkpointer.make(change.commit);
+      await checkpointer.save(change.commit);
       this.#isSaved = true;
-      await this.#forgetFetched();
+      await this.#discardEarlyFetch();
     }
-    if (last !== null && this.#isStuck) return last.verdict;
-    const limits = () => ({ wallMs: Math.min(testMs, this.#runs.leftMs), idleMs: job.task.body.limits.idleMs });
+    if (lastTested !== null && this.#isStuck) return lastTested.verdict;
+    const limits = () => ({
+      wallMs: Math.min(testTimeoutMs, this.#runs.remainingMs),
+      idleMs: job.task.body.limits.idleMs,
+    });
     const verdict = await tests.verify(change, { limits, signal: this.#signal });
     this.#lastTested = { content: change.content, verdict };
     return verdict;
   }
 
-  /** The first run of the agent, which may continue an earlier session. */
-  #begin(): Promise<ExecutorOutcome> {
-    const { job, workspace, executor, notes } = this.#parts;
+  /** Starts the agent's first run, which may resume an earlier session. */
+  #runFirst(): Promise<ExecutorOutcome> {
+    const { job, workspace, executor, notes } = this.#deps;
     const { isContinued, changedSince } = workspace;
-    const { session = null, heard = [] } = job.saved?.checkpoint ?? {};
-    notes.open(isContinued && session !== null && session === executor.session ? heard : []);
-    const opening = isHandover(job) ? handoverText(job.task, this.#about()) : goOnText(job.task);
-    const goOn = [opening, ...this.#cloneNotes.map((note) => `- ${note}\n`)].join('');
-    if (isContinued || changedSince === null) return this.#runAgent(isContinued ? goOn : null);
-    return this.#runAgent(moreText(job.task, changedSince), rulesFor(job.task, this.#about()));
+    const { session = null, heard: acknowledgedKeys = [] } = job.saved?.checkpoint ?? {};
+    notes.open(isContinued && session !== null && session === executor.session ? acknowledgedKeys : []);
+    const intro = isHandover(job) ? buildHandoverPrompt(job.task, this.#promptContext()) : buildResumePrompt(job.task);
+    const resumePrompt = [intro, ...this.#cloneNotes.map((note) => `- ${note}\n`)].join('');
+    if (isContinued || changedSince === null) return this.#runAgent(isContinued ? resumePrompt : null);
+    return this.#runAgent(
+      buildFollowUpPrompt(job.task, changedSince),
+      buildPromptHeader(job.task, this.#promptContext()),
+    );
   }
 
-  /** Null if the task opens no pull request. */
-  async #templateFor({ body: { repository, source } }: Task): Promise<PullTemplate | null> {
+  /** Returns the pull request template, or null if there is none or the task opens no pull request. */
+  async #findTemplate({ body: { repository, source } }: Task): Promise<PullTemplate | null> {
     if (repository.type !== 'github' || source.type === 'pull') return null;
-    const { workspace, defaultTemplate } = this.#parts;
-    const own = await pullTemplateIn(workspace.clone);
-    const text = own === null ? await defaultTemplate() : null;
-    return text === null ? own : { text };
+    const { workspace, defaultTemplate } = this.#deps;
+    const repoTemplate = await findPullTemplate(workspace.clone);
+    const text = repoTemplate === null ? await defaultTemplate() : null;
+    return text === null ? repoTemplate : { text };
   }
 
   get #cloneNotes(): readonly string[] {
-    return [...this.#parts.tests.notes, ...this.#parts.publishingNotes];
+    return [...this.#deps.tests.notes, ...this.#deps.publishingNotes];
   }
 
-  #about(): About {
-    const { workspace } = this.#parts;
+  #promptContext(): PromptContext {
+    const { workspace } = this.#deps;
     return {
-      verify: this.#parts.tests.line,
+      verify: this.#deps.tests.commandLine,
       template: this.#template,
       notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#cloneNotes)],
     };
   }
 
-  /** Runs the agent until it has heard everything that people have said. */
+  /** Runs the agent, and reruns it while notes from users are pending. */
   async #runAgent(
     followUp: string | null,
-    prompt = promptFor(this.#parts.job.task, this.#about()),
+    prompt = buildPrompt(this.#deps.job.task, this.#promptContext()),
   ): Promise<ExecutorOutcome> {
     let outcome = await this.#runOnce(followUp, prompt);
-    while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#parts.notes.isWaiting) {
-      if (!this.#runs.canGoOn) break;
-      const before = outcome.type === 'finished' ? outcome.summary : null;
+    while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#deps.notes.hasPending) {
+      if (!this.#runs.canContinue) break;
+      const previousSummary = outcome.type === 'finished' ? outcome.summary : null;
       const next = await this.#runOnce('', prompt);
-      outcome = next.type === 'finished' ? { ...next, summary: joined(before, next.summary) } : next;
+      outcome = next.type === 'finished' ? { ...next, summary: joinSummaries(previousSummary, next.summary) } : next;
     }
     return outcome;
   }
 
-  /** The agent first hears what people have said since its last run. */
+  /** Runs the agent once. Pending notes are appended to its prompt. */
   async #runOnce(followUp: string | null, prompt: string): Promise<ExecutorOutcome> {
-    const { workspace, executor, specialist, checkpointer, tests, notes, say } = this.#parts;
-    await this.#forgetFetched();
-    if (notes.isWaiting) say('the agent is told what people have said');
-    const { known, news } = notes.take();
+    const { workspace, executor, specialist, checkpointer, tests, notes, reportProgress } = this.#deps;
+    await this.#discardEarlyFetch();
+    if (notes.hasPending) reportProgress('the agent is told what people have said');
+    const { acknowledgedKeys: acknowledgedText, news: pendingText } = notes.take();
     this.#isSaved = false;
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
-        specialist: this.#hasFailed ? afterFailure(specialist) : specialist,
-        prompt: withMore(prompt, followUp === null ? known + news : known),
-        followUp: followUp === null ? null : withMore(followUp, news),
-        words: {
-          listen: (tell) => notes.listen(tell),
-          heard: (key) => {
-            notes.heard(key);
-            say('the agent has heard what people say');
+        specialist: this.#neededFix ? withModelAfterFailure(specialist) : specialist,
+        prompt: appendText(prompt, followUp === null ? acknowledgedText + pendingText : acknowledgedText),
+        followUp: followUp === null ? null : appendText(followUp, pendingText),
+        noteChannel: {
+          subscribe: (listener) => notes.subscribe(listener),
+          acknowledge: (key) => {
+            notes.acknowledge(key);
+            reportProgress('the agent has heard what people say');
           },
         },
         places: workspace.places,
@@ -350,32 +372,32 @@ export class WorkLoop {
     try {
       const outcome = await tests.checkout.shell.withServers(() => {
         checkpointer.start();
-        // A checkpoint under way would continue the setup's servers at its end.
+        // Wait for a running checkpoint: when it ends, it would resume the setup's suspended servers.
         return run().finally(() => checkpointer.stop());
       });
-      this.hasBegun = true;
-      const question = outcome.type === 'finished' ? questionIn(outcome.summary) : null;
+      this.hasAgentStarted = true;
+      const question = outcome.type === 'finished' ? parseQuestion(outcome.summary) : null;
       return question === null ? outcome : { type: 'asked', question };
     } finally {
       await workspace.makeReadable();
     }
   }
 
-  /** Something runs next, and others may push meanwhile. */
-  async #forgetFetched(): Promise<void> {
-    await this.fetched;
-    this.fetched = null;
+  /** Discards the early fetch, because others may push while the next step runs. */
+  async #discardEarlyFetch(): Promise<void> {
+    await this.earlyFetch;
+    this.earlyFetch = null;
   }
 }
 
-/** What to tell the agent; null if there is nothing that it could fix. */
-function problemIn(result: Judged): string | null {
+/** Returns the prompt that asks the agent for a fix, or null if there is nothing it could fix. */
+function buildFixPrompt(result: CheckedWork): string | null {
   if (result.type === 'complaint') return workProblemPrompt(result.complaint);
   const verdict = result.type === 'finished' ? result.verdict : null;
-  return verdict?.type === 'failed' && verdict.onBase === undefined ? fixText(verdict) : null;
+  return verdict?.type === 'failed' && verdict.onBase === undefined ? fixTestsPrompt(verdict) : null;
 }
 
-const withMore = (text: string, more: string): string => [text, more].filter((one) => one !== '').join('\n');
+const appendText = (text: string, suffix: string): string => [text, suffix].filter((part) => part !== '').join('\n');
 
-const joined = (first: string | null, then: string | null): string | null =>
-  first === null || then === null ? (first ?? then) : `${first}\n\n${then}`;
+const joinSummaries = (first: string | null, second: string | null): string | null =>
+  first === null || second === null ? (first ?? second) : `${first}\n\n${second}`;

@@ -1,5 +1,5 @@
 import type { Confine } from '../../sandbox/sandbox.ts';
-import { type Personal, readPersonal } from '../specialists/personal.ts';
+import { type PersonalConfig, readPersonalConfig } from '../specialists/personal.ts';
 import { AcpExecutor } from './acp/executor.ts';
 import { AnthropicExecutor } from './anthropic/executor.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
@@ -8,9 +8,9 @@ import { claudeCodeSettings } from './claude-code/settings.ts';
 import { CodexExecutor } from './codex/executor.ts';
 import { codexSettings } from './codex/settings.ts';
 import { CommandExecutor } from './command.ts';
-import type { Executor, Unusable } from './executor.ts';
+import type { Executor, UnusableReason } from './executor.ts';
 import type { PriceList } from './gate/prices.ts';
-import { ownModel } from './own-model.ts';
+import { selfHostedModelFromEnv } from './own-model.ts';
 
 export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command' | 'acp';
 
@@ -19,76 +19,79 @@ export interface ExecutorConfig {
   /** The shell command line of the executors `command` and `acp`. */
   readonly command: string | null;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Default: what Anthropic publishes. */
+  /** Defaults to Anthropic's published prices. */
   readonly prices?: PriceList;
-  /** The setting `personal`. Default: nothing. */
+  /** The `personal` setting: the parts of the user's own agent setup to use. Defaults to none. */
   readonly personal?: readonly string[];
-  /** The command that takes the option --command, for the text of a fix. */
+  /** The command to name in a fix that suggests `--command`. */
   readonly startedBy?: 'peer start' | 'peer run';
 }
 
-/** Why no agent can run here. */
+/** Explains why no agent can run on this PC. */
 export interface NoExecutor {
-  /** For a person at this PC: the problem and its fix. */
+  /** The problem and its fix, for the user of this PC. */
   readonly reason: string;
 }
 
-export interface NoneChosen extends NoExecutor {
-  /** What a person can do about it; any one of these is enough. */
+export interface ExecutorChoiceFailure extends NoExecutor {
+  /** Possible fixes. Any one of them is enough. */
   readonly fixes: readonly string[];
-  /** The person asked for a specific executor, and only a person can provide what it lacks. */
+  /** True if the user requested a specific executor, and its problem needs action by the user. */
   readonly isRefusal: boolean;
 }
 
 export interface ChosenExecutor {
   readonly executor: Executor;
-  /** For people: what runs, and with which login. */
+  /** Shown to the user: what runs, and with which login. */
   readonly about?: string;
-  /** For people: why this executor was chosen. */
+  /** Shown to the user: why this executor was chosen. */
   readonly why: string;
 }
 
 export interface ChosenAgent extends ChosenExecutor {
-  /** The environment from which it takes its login. */
+  /** The environment that provides the agent's login. */
   readonly env: ExecutorConfig['env'];
 }
 
 /** The agents of this PC. */
 export interface ChosenAgents {
-  /** In the order in which they are used. */
+  /** In order of preference. */
   readonly agents: readonly [ChosenAgent, ...ChosenAgent[]];
-  /** Those that were asked for but cannot run here. */
-  readonly missing: readonly NoneChosen[];
+  /** The requested executors that cannot run on this PC. */
+  readonly missing: readonly ExecutorChoiceFailure[];
 }
 
-type Candidate = (config: ExecutorConfig) => Executor | Unusable;
+type ExecutorFactory = (config: ExecutorConfig) => Executor | UnusableReason;
 
-const withCommand =
-  (Runs: new (command: string) => Executor): Candidate =>
+const commandFactory =
+  (ExecutorClass: new (command: string) => Executor): ExecutorFactory =>
   ({ command, startedBy = 'peer start' }) =>
-    command === null ? { problem: 'no command', fixes: [`give \`${startedBy}\` a --command CMD`] } : new Runs(command);
+    command === null
+      ? { problem: 'no command', fixes: [`give \`${startedBy}\` a --command CMD`] }
+      : new ExecutorClass(command);
 
-/** In the order in which `auto` tries them. */
-const candidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, Candidate>> = {
-  command: withCommand(CommandExecutor),
+/** The executors that `auto` tries, in order. */
+const autoCandidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, ExecutorFactory>> = {
+  command: commandFactory(CommandExecutor),
   'claude-code': ({ env, prices }) => new ClaudeCodeExecutor(claudeCodeSettings(env), prices),
   anthropic: ({ env, prices }) => new AnthropicExecutor(anthropicSettings(env), prices),
-  // Last, so that an update of issue-mesh never hands a person's code to another company than before.
+  // Codex is last, so that updating issue-mesh never sends a user's code to a different company than before.
   codex: ({ env, prices }) => new CodexExecutor(codexSettings(env), prices),
 };
 
 /**
- * Chooses the agents of this PC. With several, each works only while those before it have reached their usage limits.
- * `auto` never stands for several: a person who has a plan does not expect to pay for another agent when it is used up.
+ * Chooses the agents of this PC. Each agent is used only while all agents before it have reached their usage limits.
+ * `auto` selects just one: a user with a subscription plan does not expect to pay for another agent when the plan is
+ * used up.
  */
 export async function chooseAgents(
   executors: readonly ExecutorName[],
   config: Omit<ExecutorConfig, 'executor'>,
-): Promise<ChosenAgents | NoneChosen> {
-  const found = await Promise.all(executors.map((executor) => chooseAgent({ ...config, executor }, executors)));
-  const missing = found.filter((one) => 'reason' in one);
-  const [first, ...next] = found.filter((one) => 'executor' in one);
-  if (first !== undefined) return { agents: [first, ...next], missing };
+): Promise<ChosenAgents | ExecutorChoiceFailure> {
+  const results = await Promise.all(executors.map((executor) => chooseAgent({ ...config, executor }, executors)));
+  const missing = results.filter((result) => 'reason' in result);
+  const [first, ...others] = results.filter((result) => 'executor' in result);
+  if (first !== undefined) return { agents: [first, ...others], missing };
   return {
     reason: missing.map(({ reason }) => reason).join('; '),
     fixes: [...new Set(missing.flatMap(({ fixes }) => fixes))],
@@ -96,85 +99,106 @@ export async function chooseAgents(
   };
 }
 
-/** The agent that reviews the work of the others, or why this PC has none although a person wants one. */
+/** The agent that reviews the other agents' work, or the reason why the configured reviewer cannot run on this PC. */
 export type Reviewer = Executor | (NoExecutor & Pick<Executor, 'name'>);
 
-/** `executors` are those that do the work. */
+/** Chooses the reviewing agent. `executors` lists the executors that do the work. */
 export async function chooseReviewer(
   name: ExecutorName,
   executors: readonly ExecutorName[],
   config: Omit<ExecutorConfig, 'executor'>,
 ): Promise<Reviewer> {
-  const found = await chooseAgent({ ...config, executor: name }, executors);
-  return 'executor' in found ? found.executor : { name, reason: found.reason };
+  const choice = await chooseAgent({ ...config, executor: name }, executors);
+  return 'executor' in choice ? choice.executor : { name, reason: choice.reason };
 }
 
 /**
- * Claude Code prefers an API key or an own server to a plan. If `anthropic` is on the list too, they are meant for that
- * one, and Claude Code uses its plan if there is one.
+ * Chooses one agent and its environment. Claude Code would prefer an API key or a self-hosted server to its
+ * subscription plan. If `anthropic` is configured too, those are meant for `anthropic`, so Claude Code uses its plan if
+ * it has one.
  */
-async function chooseAgent(config: ExecutorConfig, all: readonly ExecutorName[]): Promise<ChosenAgent | NoneChosen> {
+async function chooseAgent(
+  config: ExecutorConfig,
+  executors: readonly ExecutorName[],
+): Promise<ChosenAgent | ExecutorChoiceFailure> {
   const { executor, env } = config;
-  const isOwn = ownModel(env) !== null;
-  if (executor === 'claude-code' && all.includes('anthropic') && (env.ANTHROPIC_API_KEY || isOwn)) {
-    const token = isOwn ? undefined : env.ANTHROPIC_AUTH_TOKEN;
-    const withPlan = {
+  const isSelfHosted = selfHostedModelFromEnv(env) !== null;
+  if (executor === 'claude-code' && executors.includes('anthropic') && (env.ANTHROPIC_API_KEY || isSelfHosted)) {
+    const token = isSelfHosted ? undefined : env.ANTHROPIC_AUTH_TOKEN;
+    const planEnv = {
       ...env,
       ANTHROPIC_API_KEY: undefined,
       ANTHROPIC_BASE_URL: undefined,
       ANTHROPIC_CUSTOM_HEADERS: undefined,
       ANTHROPIC_AUTH_TOKEN: token,
     };
-    const found = await chooseExecutor({ ...config, env: withPlan });
-    // Without its server, a key of the person's settings.json would go to Anthropic.
-    if ('executor' in found && (!env.ANTHROPIC_BASE_URL || found.executor.isPrepaid === true))
-      return { ...found, env: withPlan };
+    const choice = await chooseExecutor({ ...config, env: planEnv });
+    // With ANTHROPIC_BASE_URL removed, a key from the user's settings.json would go to Anthropic, so accept only a plan
+    // then.
+    if ('executor' in choice && (!env.ANTHROPIC_BASE_URL || choice.executor.isPrepaid === true))
+      return { ...choice, env: planEnv };
   }
-  const found = await chooseExecutor(config);
-  return 'executor' in found ? { ...found, env } : found;
+  const choice = await chooseExecutor(config);
+  return 'executor' in choice ? { ...choice, env } : choice;
 }
 
-/** Chooses what runs the agents of this PC: the requested executor, or the first usable one. */
-export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExecutor | NoneChosen> {
-  const { executor: asked } = config;
-  if (asked !== 'auto') {
-    const found = await usableOr(asked === 'acp' ? withCommand(AcpExecutor) : candidates[asked], config);
-    if (!('problem' in found)) return { ...found, why: 'as asked' };
-    return { reason: `${asked}: ${reasonOf(found)}`, fixes: found.fixes, isRefusal: found.mayPass !== true };
+/** Returns the requested executor, or the first usable one for `auto`. */
+export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExecutor | ExecutorChoiceFailure> {
+  const { executor: requested } = config;
+  if (requested !== 'auto') {
+    const choice = await createIfUsable(
+      requested === 'acp' ? commandFactory(AcpExecutor) : autoCandidates[requested],
+      config,
+    );
+    if (!('problem' in choice)) return { ...choice, why: 'as asked' };
+    return {
+      reason: `${requested}: ${formatUnusable(choice)}`,
+      fixes: choice.fixes,
+      isRefusal: choice.isTransient !== true,
+    };
   }
-  const passedOver: PassedOver[] = [];
-  for (const [name, candidate] of Object.entries(candidates)) {
-    const found = await usableOr(candidate, config);
-    if (!('problem' in found)) return { ...found, why: whyFirst(passedOver) };
-    passedOver.push({ name, ...found });
+  const skipped: SkippedExecutor[] = [];
+  for (const [name, factory] of Object.entries(autoCandidates)) {
+    const choice = await createIfUsable(factory, config);
+    if (!('problem' in choice)) return { ...choice, why: explainAutoChoice(skipped) };
+    skipped.push({ name, ...choice });
   }
-  const fixes = [...new Set(passedOver.flatMap((one) => one.fixes))];
+  const fixes = [...new Set(skipped.flatMap((skip) => skip.fixes))];
   return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isRefusal: false };
 }
 
-type PassedOver = Unusable & { readonly name: string };
+type SkippedExecutor = UnusableReason & { readonly name: string };
 
-/** Nobody misses a command that they have not set. */
-const whyFirst = (passedOver: readonly PassedOver[]): string => {
-  const missed = passedOver.filter(({ name }) => name !== 'command');
-  return ['chosen automatically', ...missed.map((one) => `${one.name} cannot run: ${reasonOf(one)}`)].join('; ');
+/** Explains an automatic choice. Omits `command`: a user who has set no command does not expect it to run. */
+const explainAutoChoice = (skipped: readonly SkippedExecutor[]): string => {
+  const relevant = skipped.filter(({ name }) => name !== 'command');
+  return ['chosen automatically', ...relevant.map((skip) => `${skip.name} cannot run: ${formatUnusable(skip)}`)].join(
+    '; ',
+  );
 };
 
-const reasonOf = ({ problem, fixes, how }: Unusable): string =>
+const formatUnusable = ({ problem, fixes, how }: UnusableReason): string =>
   `${problem}: ${fixes.join(', or ')}${how === undefined ? '' : ` (${how})`}`;
 
-async function usableOr(candidate: Candidate, config: ExecutorConfig): Promise<Omit<ChosenExecutor, 'why'> | Unusable> {
-  const found = candidate(config);
-  if ('problem' in found) return found;
-  const usable = await found.usable();
+async function createIfUsable(
+  factory: ExecutorFactory,
+  config: ExecutorConfig,
+): Promise<Omit<ChosenExecutor, 'why'> | UnusableReason> {
+  const created = factory(config);
+  if ('problem' in created) return created;
+  const usable = await created.usable();
   if (!usable.usable) return usable;
   const { personal = [], env } = config;
-  const executor = personal.length === 0 ? found : withPersonal(found, () => readPersonal(personal, env, found.name));
+  const executor =
+    personal.length === 0 ? created : withPersonal(created, () => readPersonalConfig(personal, env, created.name));
   return { executor, ...(usable.about !== undefined && { about: usable.about }) };
 }
 
-/** The person's set-up is read for each run, because they may change it while the peer runs. */
-const withPersonal = (executor: Executor, read: () => Promise<Personal>): Executor => ({
+/**
+ * Wraps an executor to add the user's personal setup. Reads the setup for each run, because it may change while the
+ * peer runs.
+ */
+const withPersonal = (executor: Executor, loadPersonal: () => Promise<PersonalConfig>): Executor => ({
   name: executor.name,
   session: executor.session,
   ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
@@ -183,11 +207,11 @@ const withPersonal = (executor: Executor, read: () => Promise<Personal>): Execut
   },
   usable: () => executor.usable(),
   run: async (context, onEvent) => {
-    const personal = await read();
-    const own =
+    const personal = await loadPersonal();
+    const personalSection =
       personal.instructions &&
       `## What the person that you work for tells all their agents\n\n${personal.instructions}`;
-    const specialist = { ...context.specialist, prompt: `${context.specialist.prompt}\n\n${own}`.trim() };
+    const specialist = { ...context.specialist, prompt: `${context.specialist.prompt}\n\n${personalSection}`.trim() };
     const confine: Confine = (command, { readable, hosts, ...needs }) =>
       context.confine(command, {
         ...needs,
@@ -198,6 +222,6 @@ const withPersonal = (executor: Executor, read: () => Promise<Personal>): Execut
   },
 });
 
-/** `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY` */
-export const executorText = ({ executor, about }: Pick<ChosenExecutor, 'executor' | 'about'>): string =>
+/** Example: `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY`. */
+export const formatExecutor = ({ executor, about }: Pick<ChosenExecutor, 'executor' | 'about'>): string =>
   about === undefined ? executor.name : `${executor.name}: ${about}`;

@@ -3,83 +3,88 @@ import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { leftUsd } from '../../protocol/values/money.ts';
+import { remainingUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/limited.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
-import type { Personal } from '../specialists/personal.ts';
+import type { PersonalConfig } from '../specialists/personal.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 
 /** The limits of one agent run. A run that reaches one of them has failed. */
 export interface RunLimits extends TimeLimits {
   /** The maximum number of model calls. */
   readonly turns: number;
-  /** Null if nobody has set a limit. Executors whose key is billed by use then apply `defaultCostUsd`. */
+  /** Null if no limit is configured. Executors that are billed by usage then apply `defaultAttemptBudgetUsd`. */
   readonly costUsd: number | null;
-  /** The cost of earlier runs of the same attempt: `defaultCostUsd` covers all of them together. */
+  /** The cost of the attempt's earlier runs. `defaultAttemptBudgetUsd` covers all its runs together. */
   readonly spentUsd?: number;
 }
 
-/** The default cost limits of an attempt, and of all attempts of a task together, in USD. */
-export const defaultCostUsd = 5;
-export const defaultTaskUsd = 15;
+/** The default cost limits for one attempt and, below, for all attempts of a task. */
+export const defaultAttemptBudgetUsd = 5;
+export const defaultTaskBudgetUsd = 15;
 
-/** The cost limit of a run whose key is billed by use, in USD. */
+/** Returns the cost limit in USD of a run that is billed by usage. */
 export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd' | 'spentUsd'>): number =>
-  costUsd ?? leftUsd(defaultCostUsd, spentUsd);
+  costUsd ?? remainingUsd(defaultAttemptBudgetUsd, spentUsd);
 
-/** The share of `idleMs` that a single command may take. The command then ends before its silence would end the run. */
-export const commandShare = 0.8;
+/** The fraction of `idleMs` that one command may take, so that a silent command times out before the whole run does. */
+export const commandTimeoutFraction = 0.8;
 
-/** What an executor is given for one attempt. */
+/** The input of one executor run. */
 export interface ExecutorContext {
   readonly task: Task;
   readonly attempt: number;
   readonly specialist: Specialist;
-  /** The person's own skills and MCP servers. Their instructions are in the specialist's prompt. Absent = none. */
-  readonly personal?: Personal;
-  /** The first message of a new session. If there is a `followUp`, it comes after this. */
+  /**
+   * The user's personal skills and MCP servers, if any. The user's instructions are already in the specialist's prompt.
+   */
+  readonly personal?: PersonalConfig;
+  /** The first message of a new session. A `followUp` is appended to it. */
   readonly prompt: string;
   /**
-   * The message that continues the session in `sessionDir`. It says that the agent was interrupted, what has failed, or
+   * The message that resumes the session in `sessionDir`. It tells the agent that it was interrupted, what failed, or
    * what else to do. Null starts a new session.
    */
   readonly followUp: string | null;
   readonly limits: RunLimits;
-  /** Confines a command to what belongs to the attempt. The executor must pass every command through it. */
+  /** Wraps a command in the attempt's sandbox. The executor must pass every command through this function. */
   readonly confine: Confine;
   /** Whether `confine` puts commands into a sandbox. */
   readonly isConfined: boolean;
-  /** See `Sandbox`. */
+  /** True if the sandbox leaves folders at their real paths. See `Sandbox`. */
   readonly isInPlace?: boolean;
   /** The agent's working folder: its clone, or the task's folder in it. */
   readonly cwd: string;
-  /** Where a confined command sees `cwd`. */
-  readonly seenCwd: string;
+  /** The path of `cwd` as seen inside the sandbox. */
+  readonly sandboxCwd: string;
   /** An existing folder outside the clone for the executor's own files. It is deleted after the job. */
   readonly folder: string;
   /** Files in this folder are saved with the work and restored for the attempt that continues it. */
   readonly sessionDir: string;
-  /** `supervise` puts this mark on every process that the executor starts. */
-  readonly mark: string;
+  /** The tag that `supervise` puts on every process that the executor starts. */
+  readonly processTag: string;
   /**
-   * What people say while the agent works. An executor that cannot pass it on leaves it: the agent then gets it with the
-   * `followUp` of another run.
+   * The notes that users send while the agent works. An executor that cannot deliver them ignores this field. The agent
+   * then gets them in the `followUp` of the next run.
    */
-  readonly words?: Words;
-  /** Aborted when the attempt must stop. The outcome is then `interrupted`, once no process is left. */
+  readonly noteChannel?: NoteChannel;
+  /**
+   * Aborted when the attempt must stop. The run then resolves with `interrupted`, after all its processes have ended.
+   */
   readonly signal: AbortSignal;
 }
 
-export interface Words {
-  /** `tell` gets everything that the agent has not heard, now and later, until the returned function is called. */
-  listen(tell: (words: { readonly key: string; readonly text: string }) => void): () => void;
-  /** These words are in the agent's session now. */
-  heard(key: string): void;
+/** Delivers the notes of users to a running agent. */
+export interface NoteChannel {
+  /** Calls `listener` with every unacknowledged note, now and later. Returns a function that unsubscribes. */
+  subscribe(listener: (note: { readonly key: string; readonly text: string }) => void): () => void;
+  /** Confirms that the note with this key is now in the agent's session. */
+  acknowledge(key: string): void;
 }
 
 export type ExecutorEvent =
-  /** One line for people about what the agent is doing. */
+  /** One line that tells users what the agent is doing. */
   | { readonly type: 'progress'; readonly text: string }
   /** Raw output, for the attempt's log. */
   | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
@@ -87,7 +92,7 @@ export type ExecutorEvent =
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
   /** The model that the agent works with. */
   | { readonly type: 'model'; readonly name: string }
-  /** How much of one limit of a plan is used, by the word of the agent's program. */
+  /** The usage of one limit of a subscription plan, as reported by the agent's CLI. */
   | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
   /** Totals of this run so far, not increments. */
   | {
@@ -95,7 +100,7 @@ export type ExecutorEvent =
       readonly inputTokens: number;
       readonly outputTokens: number;
       readonly costUsd: number | null;
-      /** Set if the run is a review: who does it, and its part of the cost. */
+      /** Set if the run is a review: the reviewing agent and its share of the cost. */
       readonly review?: AttemptDetails['review'];
     };
 
@@ -103,38 +108,42 @@ export type ExecutorOutcome =
   /** `summary` is the agent's own description of its work, for the pull request. */
   | { readonly type: 'finished'; readonly summary: string | null }
   | { readonly type: 'failed'; readonly reason: string }
-  /** The agent cannot go on without an answer from a person. */
+  /** The agent cannot continue without an answer from a user. */
   | { readonly type: 'asked'; readonly question: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause }
   | { readonly type: 'interrupted' };
 
-export const failed = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
+export const failedOutcome = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
 
 /** Why an executor cannot run here. */
-export interface Unusable {
+export interface UnusableReason {
   readonly problem: string;
-  /** What a person can do about it; any one of these is enough. */
+  /** Possible fixes. Any one of them is enough. */
   readonly fixes: readonly string[];
-  /** The command for the first fix, if there is one. */
+  /** The shell command that performs the first fix, if there is one. */
   readonly how?: string;
-  /** The setup is correct, and the problem may pass: a person may only have to log in. */
-  readonly mayPass?: boolean;
+  /** True if the configuration is correct and the problem may go away, for example when the user logs in. */
+  readonly isTransient?: boolean;
 }
 
-/** `about` says for people what will work here, and with which login. */
-export type Usable = { readonly usable: true; readonly about?: string } | ({ readonly usable: false } & Unusable);
+/** Whether an executor can run. `about` tells the user what will run, and with which login. */
+export type Usability =
+  | { readonly usable: true; readonly about?: string }
+  | ({ readonly usable: false } & UnusableReason);
 
 /** Runs an agent on a task. The result is whatever the agent leaves in its clone, committed or not. */
 export interface Executor {
   readonly name: string;
-  /** Names the format of the files in `sessionDir`; null if the executor keeps none. */
+  /** The name of the file format in `sessionDir`. Null if the executor has no sessions. */
   readonly session: string | null;
   /** The agent as a co-author of its commits. Absent if it is not credited. */
   readonly coAuthor?: GitIdentity;
-  /** Its work costs nothing more, as with a plan. */
+  /** True if runs incur no extra cost, as with a subscription plan. */
   readonly isPrepaid?: boolean;
-  /** Whether the executor can run on this PC now. */
-  usable(): Promise<Usable>;
-  /** Never rejects because of what the agent does. A rejection is a fault of this PC, such as a full disk. */
+  /** Checks whether the executor can run on this PC now. */
+  usable(): Promise<Usability>;
+  /**
+   * Runs the agent. Rejects only on a fault of this PC, such as a full disk, and never because of what the agent does.
+   */
   run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome>;
 }

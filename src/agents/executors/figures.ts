@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Limits } from '../../protocol/values/limits.ts';
 
-/** Numbers in what APIs and CLIs answer. */
-export const tokenCount = z.int().min(0).max(Limits.tokens);
-/** In seconds since the epoch, up to the year 2100. */
-export const epochSeconds = z.number().min(0).max(4_102_444_800);
+/** Validates a token count that an API or CLI reports. */
+export const tokenCountSchema = z.int().min(0).max(Limits.tokens);
+/** Validates a timestamp in seconds since the epoch, up to the year 2100. */
+export const epochSecondsSchema = z.number().min(0).max(4_102_444_800);

@@ -2,7 +2,7 @@ import { lstat, realpath } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { readText } from '../../base/typed/text-file.ts';
 
-const maxBytes = 64 * 1024;
+const maxGuidanceBytes = 64 * 1024;
 
 interface Guidance {
   readonly path: string;
@@ -10,23 +10,23 @@ interface Guidance {
 }
 
 /**
- * What a repository tells agents, ordered from the clone's root down to the task's folder. In each folder, the first of
- * these files applies.
+ * Reads a repository's instruction files for agents, from the clone's root down to `cwd`. In each folder, the first
+ * existing file of `names` applies.
  */
-export async function repositoryGuidance(cwd: string, names: readonly string[]): Promise<readonly Guidance[]> {
+export async function readRepositoryGuidance(cwd: string, names: readonly string[]): Promise<readonly Guidance[]> {
   const folders = await foldersFromRoot(await realpath(cwd));
   const [root = cwd] = folders;
-  const found = await Promise.all(
+  const perFolder = await Promise.all(
     folders.map(async (folder) => {
-      const all = await Promise.all(names.map((name) => readInside(root, join(folder, name))));
-      return all.find((one) => one !== null);
+      const candidates = await Promise.all(names.map((name) => readInside(root, join(folder, name))));
+      return candidates.find((guidance) => guidance !== null);
     }),
   );
-  return found.filter((one) => one !== undefined);
+  return perFolder.filter((guidance) => guidance !== undefined);
 }
 
-/** The clone that a folder is in; outside of a repository, the folder itself. */
-export async function rootOf(cwd: string): Promise<string> {
+/** Returns the root of the repository that contains `cwd`, or `cwd` itself outside a repository. */
+export async function findRepositoryRoot(cwd: string): Promise<string> {
   const [root = cwd] = await foldersFromRoot(await realpath(cwd));
   return root;
 }
@@ -34,9 +34,9 @@ export async function rootOf(cwd: string): Promise<string> {
 async function foldersFromRoot(cwd: string): Promise<readonly string[]> {
   const folders = [cwd];
   for (let folder = cwd; ; ) {
-    if (await isRoot(folder)) return folders;
+    if (await isRepositoryRoot(folder)) return folders;
     const parent = dirname(folder);
-    // Not in a repository, so the folders above contain no guidance for it.
+    // Outside a repository, parent folders hold no relevant guidance.
     if (parent === folder) return [cwd];
     folder = parent;
     folders.unshift(folder);
@@ -44,17 +44,20 @@ async function foldersFromRoot(cwd: string): Promise<readonly string[]> {
 }
 
 /** In a linked worktree or a submodule, `.git` is a file. */
-async function isRoot(folder: string): Promise<boolean> {
-  const git = await lstat(join(folder, '.git')).catch(() => null);
-  return git?.isFile() === true || (await lstat(join(folder, '.git', 'HEAD')).catch(() => null)) !== null;
+async function isRepositoryRoot(folder: string): Promise<boolean> {
+  const gitStats = await lstat(join(folder, '.git')).catch(() => null);
+  return gitStats?.isFile() === true || (await lstat(join(folder, '.git', 'HEAD')).catch(() => null)) !== null;
 }
 
-/** Ignores links that lead out of the clone: they would show the model a file of this PC. */
+/**
+ * Reads a guidance file. Ignores symlinks that point outside the clone: they would expose a file of this PC to the
+ * model.
+ */
 async function readInside(root: string, path: string): Promise<Guidance | null> {
   try {
-    const real = await realpath(path);
-    if (!real.startsWith(root + sep)) return null;
-    const text = (await readText(real, { limit: maxBytes })).text.trim();
+    const realPath = await realpath(path);
+    if (!realPath.startsWith(root + sep)) return null;
+    const text = (await readText(realPath, { limit: maxGuidanceBytes })).text.trim();
     return text === '' ? null : { path: path.slice(root.length + 1), text };
   } catch {
     return null;

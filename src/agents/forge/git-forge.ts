@@ -1,22 +1,22 @@
 import { tmpdir } from 'node:os';
 import type { GitRemote } from '../../git/git.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { BranchTip, Forge, PullRequestDraft, Push, Pushed } from './forge.ts';
+import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip } from './git-branches.ts';
 
 /**
- * A plain git remote: the result is a pushed branch. git logs in as it does for the person, by ssh or with a credential
- * helper.
+ * A plain git remote, where the result is a pushed branch. git authenticates as it does for the user, with ssh or a
+ * credential helper.
  */
 export class GitForge implements Forge {
   readonly opensPullRequests = false;
   readonly #remote: GitRemote;
-  readonly #scratch: string;
+  readonly #scratchDir: string;
 
-  /** A URL, or the absolute path of a repository on this PC. */
-  constructor(url: string, scratch: string = tmpdir()) {
+  /** `url` is a URL, or the absolute path of a repository on this PC. */
+  constructor(url: string, scratchDir: string = tmpdir()) {
     this.#remote = { url, authorization: null };
-    this.#scratch = scratch;
+    this.#scratchDir = scratchDir;
   }
 
   get url(): string {
@@ -27,26 +27,26 @@ export class GitForge implements Forge {
     return this.#remote;
   }
 
-  /** A git server says only by refusing a push what somebody may do. */
-  async requireRights(): Promise<void> {}
+  /** Does nothing: a plain git server reveals permissions only by rejecting a push. */
+  async assertCanPublish(): Promise<void> {}
 
   async pullTemplate(): Promise<null> {
     return null;
   }
 
-  async picture(): Promise<null> {
+  async fetchImage(): Promise<null> {
     return null;
   }
 
-  async file(): Promise<null> {
+  async fetchAttachment(): Promise<null> {
     return null;
   }
 
   tip(branch: string): Promise<BranchTip | null> {
-    return readTip(this.#remote, branch, this.#scratch);
+    return readTip(this.#remote, branch, this.#scratchDir);
   }
 
-  push(push: Push): Promise<Pushed> {
+  push(push: PushRequest): Promise<PushResult> {
     return pushBranch(this.#remote, push);
   }
 

@@ -4,12 +4,12 @@ import { codeOf, isTransient } from '../../base/retry.ts';
 import type { GitError } from '../../git/git.ts';
 
 /**
- * Who can overcome a refusal of git or of the API.
+ * Who can resolve a refusal by git or the API.
  *
- * - `time`: it passes. The step is repeated, and not before the server allows it.
- * - `peer`: the peer takes another way. If that fails too, a person follows `fix`.
- * - `agent`: the work itself is refused. The next attempt tells its agent why, like a failing test.
- * - `person`: the work stays saved, and `peer retry` publishes it after `fix`.
+ * - `time`: the error is transient. The step is retried when the server allows it.
+ * - `peer`: the peer tries the workaround in `way`. If that fails too, the user follows `fix`.
+ * - `agent`: the work itself was rejected. The next attempt tells its agent why, as for a failing test.
+ * - `person`: the work stays saved, and `peer retry` publishes it after the user has followed `fix`.
  */
 export type Remedy =
   | { readonly by: 'time' }
@@ -20,8 +20,8 @@ export type Remedy =
     }
   | { readonly by: 'agent' | 'person'; readonly fix: string };
 
-/** A refusal that the peer itself has found or foreseen. */
-export class Refusal extends Error {
+/** A refusal that the peer detected or predicted itself. */
+export class RefusalError extends Error {
   override readonly name = 'Refusal';
   readonly remedy: Remedy;
 
@@ -32,21 +32,24 @@ export class Refusal extends Error {
 }
 
 export const signingFix = 'let git sign on that PC without a password: set `commit.gpgsign` and `user.signingkey`';
-export const addressFix = 'set an allowed address on that PC with `git config --global user.email`';
+export const emailFix = 'set an allowed address on that PC with `git config --global user.email`';
 
-type Row = readonly [words: RegExp, remedy: Remedy];
+type RefusalRule = readonly [words: RegExp, remedy: Remedy];
 
-/** Servers give their reasons only in words. The first row that matches applies: an agent cannot help while a person must. */
-const ofPush: readonly Row[] = [
+/**
+ * Servers give their reasons only as text. The first matching rule applies. Rules for the user precede rules for the
+ * agent, which cannot help until the user has acted.
+ */
+const pushRules: readonly RefusalRule[] = [
   [
     /Internal Server Error|error in commit_refs|due to timeout|cannot lock ref|Internal API unreachable/i,
     { by: 'time' },
   ],
   [/must have verified signatures|must be signed/i, { by: 'person', fix: signingFix }],
-  [/GH007|(?:author|committer)(?:'s)? email/i, { by: 'person', fix: addressFix }],
+  [/GH007|(?:author|committer)(?:'s)? email/i, { by: 'person', fix: emailFix }],
   [
     /refusing to allow .* workflow/i,
-    // Without that right, GitHub takes only the workflow files that some branch has now.
+    // Without that permission, GitHub accepts only workflow files that already exist on some branch.
     { by: 'peer', way: 'merge-base', fix: 'let the GitHub login write workflows' },
   ],
   [/Commit message (?:must|does not|cannot)/i, { by: 'agent', fix: 'Change the message with `git commit --amend`.' }],
@@ -63,7 +66,7 @@ const ofPush: readonly Row[] = [
   ],
 ];
 
-const ofApi: readonly Row[] = [
+const apiRules: readonly RefusalRule[] = [
   [/one pending review/i, { by: 'peer', way: 'conversation', fix: 'submit or delete your pending review' }],
   [/Draft pull requests are not supported/i, { by: 'peer', way: 'no-draft', fix: 'allow drafts in the repository' }],
   [/"field":"base"|invalid base/i, { by: 'peer', way: 'other-base', fix: 'restore the base branch' }],
@@ -75,49 +78,49 @@ const ofApi: readonly Row[] = [
   ],
 ];
 
-/** Null if the error is not a refusal of the work, such as a problem with this PC or its login. */
+/** Classifies a refusal. Returns null for other errors, such as a problem with this PC or its login. */
 export function remedyFor(error: unknown): Remedy | null {
-  if (error instanceof Refusal) return error.remedy;
+  if (error instanceof RefusalError) return error.remedy;
   if (isTransient(error)) return { by: 'time' };
   const code = codeOf(error);
-  const rows = code === 'rejected' ? ofPush : code === 'invalid' || code === 'forbidden' ? ofApi : [];
-  const [, remedy] = rows.find(([words]) => words.test(messageOf(error))) ?? [];
+  const rules = code === 'rejected' ? pushRules : code === 'invalid' || code === 'forbidden' ? apiRules : [];
+  const [, remedy] = rules.find(([pattern]) => pattern.test(messageOf(error))) ?? [];
   return remedy ?? (code === 'rejected' || code === 'invalid' ? { by: 'person', fix: 'remove the cause' } : null);
 }
 
-/** How the peer can get around this error. Null if it cannot. */
-export function wayAround(error: unknown): Extract<Remedy, { by: 'peer' }>['way'] | null {
+/** Returns the peer's workaround for this error, or null if there is none. */
+export function workaroundFor(error: unknown): Extract<Remedy, { by: 'peer' }>['way'] | null {
   const remedy = remedyFor(error);
   return remedy?.by === 'peer' ? remedy.way : null;
 }
 
-/** Leaves room for what follows it in the reason of a failure. */
-const mostSaid = 1_600;
+/** Leaves room for the text that follows the message in a failure reason. */
+const maxMessageLength = 1_600;
 
-/** For people: what was refused, and what happens next. */
-export function refusalText(error: unknown, remedy: Exclude<Remedy, { by: 'time' }>): string {
-  const said = clip(messageOf(error), mostSaid).replace(/\.$/, '');
+/** Tells the user what was refused, and what happens next. */
+export function formatRefusal(error: unknown, remedy: Exclude<Remedy, { by: 'time' }>): string {
+  const message = clip(messageOf(error), maxMessageLength).replace(/\.$/, '');
   return remedy.by === 'agent'
-    ? `${said}. The agent of the next attempt is told to fix that`
-    : `${said}. To go on, ${remedy.fix}, then run \`peer retry\`: finished work is published without an agent`;
+    ? `${message}. The agent of the next attempt is told to fix that`
+    : `${message}. To go on, ${remedy.fix}, then run \`peer retry\`: finished work is published without an agent`;
 }
 
-/** What an agent is told if it can overcome this error. Throws any other error again. */
-export function noteForAgent(error: unknown): string {
+/** Returns a note that asks the agent to fix the refusal. Rethrows any error that the agent cannot fix. */
+export function toAgentNoteOrThrow(error: unknown): string {
   const remedy = remedyFor(error);
   if (remedy?.by !== 'agent') throw error;
-  return `The work in this clone was finished, but it cannot be published: ${clip(messageOf(error), mostSaid)}\n  ${remedy.fix}`;
+  return `The work in this clone was finished, but it cannot be published: ${clip(messageOf(error), maxMessageLength)}\n  ${remedy.fix}`;
 }
 
 /**
- * Why the server refused a push, in its own words; null if it did not refuse it. `git push --porcelain` prints
- * `!\t<from>:<to>\t[remote rejected] (<reason>)` for programs, and passes on the server's messages as `remote: …`.
+ * Returns the server's reason for rejecting a push, or null if it did not reject it. `git push --porcelain` prints
+ * `!\t<from>:<to>\t[remote rejected] (<reason>)` on stdout, and relays the server's messages as `remote: …` on stderr.
  */
-export function refusalIn({ stdout, stderr }: Pick<GitError, 'stdout' | 'stderr'>): string | null {
+export function parsePushRejection({ stdout, stderr }: Pick<GitError, 'stdout' | 'stderr'>): string | null {
   const [line, reason = 'no reason given'] = /^!\t.*\t\[remote rejected\](?: \((.*)\))?$/m.exec(stdout) ?? [];
   if (line === undefined) return null;
-  const said = [...stderr.matchAll(/^remote:(.*)$/gm)]
+  const remoteMessages = [...stderr.matchAll(/^remote:(.*)$/gm)]
     .map(([, text = '']) => text.trim())
     .filter((text) => text !== '');
-  return `the server refuses the push (${reason})${said.length === 0 ? '' : `: ${said.join(' ')}`}`;
+  return `the server refuses the push (${reason})${remoteMessages.length === 0 ? '' : `: ${remoteMessages.join(' ')}`}`;
 }

@@ -1,24 +1,26 @@
 import { tmpdir } from 'node:os';
 import { GitHub } from '../../github/api/github.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
-import type { ForgeFor } from './forge.ts';
+import type { ForgeResolver } from './forge.ts';
 import { GitForge } from './git-forge.ts';
 import { GitHubForge } from './github-forge.ts';
 
-/** Chooses the forge of each repository, with this PC's login. `scratch` is a folder for temporary files. */
-export function createForgeFor(env: Environment, scratch: string = tmpdir()): ForgeFor {
+/**
+ * Returns a function that selects the forge of a repository, using this PC's login. `scratchDir` holds temporary files.
+ */
+export function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): ForgeResolver {
   const settings = gitHubSettings(env);
   const github = new GitHub(settings);
   return (repository, fork) => {
     switch (repository.type) {
       case 'github':
-        return settings.login.isThere
-          ? new GitHubForge(github, repository, scratch, fork)
+        return settings.login.isAvailable
+          ? new GitHubForge(github, repository, scratchDir, fork)
           : { noAccess: { code: 'no-token' } };
       case 'git':
-        return new GitForge(repository.url, scratch);
+        return new GitForge(repository.url, scratchDir);
       case 'path':
-        return new GitForge(repository.path, scratch);
+        return new GitForge(repository.path, scratchDir);
     }
   };
 }

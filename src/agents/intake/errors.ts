@@ -11,18 +11,16 @@ export type RepositoryErrorCode =
   | 'closed-issue'
   | 'not-usable';
 
-/**
- * A person named something that is not a usable repository or issue. The message is one line that ends with the fix.
- */
+/** Thrown if the user's input is not a usable repository or issue. The message is one line that ends with the fix. */
 export class RepositoryError extends Error {
   override readonly name = 'RepositoryError';
   readonly code: RepositoryErrorCode;
   readonly text: OptionText;
 
   constructor(code: RepositoryErrorCode, text: string | OptionText) {
-    const textFor: OptionText = typeof text === 'string' ? () => text : text;
-    super(textFor(asFlag));
+    const formatText: OptionText = typeof text === 'string' ? () => text : text;
+    super(formatText(asFlag));
     this.code = code;
-    this.text = textFor;
+    this.text = formatText;
   }
 }

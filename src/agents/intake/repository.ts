@@ -3,69 +3,72 @@ import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../base/run.ts';
-import { copied, referenceIn } from '../../base/typed/reference.ts';
+import { cleanPastedText, parseReference } from '../../base/typed/reference.ts';
 import { folderId } from '../../git/folder-id.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
-import { type Repository, repositoryText } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { RepositoryError } from './errors.ts';
-import { expandedUrl, originUrlOf, rootOf } from './folder.ts';
+import { expandGitUrl, gitRootOf, originUrlOf } from './folder.ts';
 
-/** A person's setting for a repository, found by its `owner/name` (in any case), URL or path; null if there is none. */
+/** Returns the user's setting for a repository, or null. Keys are a case-insensitive `owner/name`, a URL or a path. */
 export function settingFor<Setting>(
   repository: Repository,
   settings: Readonly<Record<string, Setting>>,
 ): Setting | null {
-  const name = repositoryText(repository);
-  const isIt = (key: string): boolean =>
+  const name = formatRepository(repository);
+  const matchesKey = (key: string): boolean =>
     key === name || (repository.type === 'github' && key.toLowerCase() === name.toLowerCase());
-  return Object.entries(settings).find(([key]) => isIt(key))?.[1] ?? null;
+  return Object.entries(settings).find(([key]) => matchesKey(key))?.[1] ?? null;
 }
 
-/** The name of a repository in settings as `repositoryText` writes it. Asks no program, unlike `parseRepository`. */
-export function repositoryNamed(text: string, env: Environment): string {
-  const said = withoutGitPlus(copied(text)).replace(/^github:(?!\/\/)/, '');
-  if (isPath(said)) return resolve(said.replace(/^~(?=\/|$)/, homedir()));
-  const short = said.replace(/\/$/, '');
-  const named = Slug.test(short) ? gitHubRepository(...short.split('/')) : null;
-  if (named !== null) return repositoryText(named);
-  const { host = null, owner, name } = referenceIn(said) ?? {};
+/**
+ * Normalizes a repository name from the settings to its canonical text form. Unlike `parseRepository`, this runs no
+ * subprocess.
+ */
+export function normalizeRepositoryName(text: string, env: Environment): string {
+  const input = withoutGitPlus(cleanPastedText(text)).replace(/^github:(?!\/\/)/, '');
+  if (isPath(input)) return resolve(input.replace(/^~(?=\/|$)/, homedir()));
+  const slug = input.replace(/\/$/, '');
+  const repository = slugPattern.test(slug) ? toGitHubRepository(...slug.split('/')) : null;
+  if (repository !== null) return formatRepository(repository);
+  const { host = null, owner, name } = parseReference(input) ?? {};
   const isOnGitHub = host !== null && [true, false].some((isHttp) => isGitHub(host, isHttp, env));
-  return isOnGitHub ? `${owner}/${name}` : said;
+  return isOnGitHub ? `${owner}/${name}` : input;
 }
 
-/** The context that a person's input refers to. */
-export interface Here {
+/** The context in which the user's input is resolved. */
+export interface InputContext {
   readonly cwd: string;
   readonly host: HostId;
-  /** GITHUB_SERVER_URL says which GitHub is meant. */
+  /** GITHUB_SERVER_URL selects the GitHub server. */
   readonly env: Environment;
 }
 
-/** Accounts that a company manages end in `_` and its short name. */
-const Slug = /^[A-Za-z0-9][\w-]{0,98}\/[A-Za-z0-9._-]{1,100}$/;
-/** An address as browsers show it: `github.com/owner/name`. */
-const WithoutProtocol = /^[\w-]+(?:\.[\w-]+)+(?::\d+)?\/[^/\s]+\/\S+$/;
-const ScpLike = /^(?:[\w.-]+@)?(?<host>\w[\w.-]*):(?!\/\/|:)(?<path>\S+)$/;
+/** Allows `_`, because the names of enterprise-managed accounts end in `_<shortcode>`. */
+const slugPattern = /^[A-Za-z0-9][\w-]{0,98}\/[A-Za-z0-9._-]{1,100}$/;
+/** Matches a URL as browsers show it: `github.com/owner/name`. */
+const schemelessUrlPattern = /^[\w-]+(?:\.[\w-]+)+(?::\d+)?\/[^/\s]+\/\S+$/;
+const scpUrlPattern = /^(?:[\w.-]+@)?(?<host>\w[\w.-]*):(?!\/\/|:)(?<path>\S+)$/;
 
 /**
- * Reads `owner/name`, a URL of GitHub or of any git server, or the path of a repository on this PC. `a/b` means a
- * repository on GitHub, `./a/b` a folder. Throws RepositoryError.
+ * Parses `owner/name`, a URL of GitHub or any git server, or the path of a local repository. `a/b` means a repository
+ * on GitHub, and `./a/b` a folder. Throws RepositoryError.
  */
-export async function parseRepository(text: string, here: Here): Promise<Repository> {
-  if (isPath(text.trim())) return pathRepository(text.trim(), here);
-  const said = withoutGitPlus(copied(text));
-  if (Slug.test(said)) return gitHubRepository(...said.split('/')) ?? notOne(said);
-  const url = said === '' || hasProtocol(said) ? said : withoutLogin(await expandedUrl(said, here.cwd));
-  if (hasProtocol(url)) return urlRepository(url, here);
-  if (isPath(url)) return pathRepository(url, here);
-  const scp = ScpLike.exec(url)?.groups;
-  if (scp !== undefined) return onServer(scp.host ?? '', scp.path ?? '', url, here);
-  if (url !== '' && isFolder(resolve(here.cwd, url))) return pathRepository(url, here);
-  // People end names with a slash as they do with folders, and there is no such folder.
-  const short = url.replace(/\/$/, '');
-  if (Slug.test(short)) return gitHubRepository(...short.split('/')) ?? notOne(said);
-  return WithoutProtocol.test(url) ? urlRepository(`https://${url}`, here) : notOne(said);
+export async function parseRepository(text: string, context: InputContext): Promise<Repository> {
+  if (isPath(text.trim())) return repositoryFromPath(text.trim(), context);
+  const input = withoutGitPlus(cleanPastedText(text));
+  if (slugPattern.test(input)) return toGitHubRepository(...input.split('/')) ?? throwNotARepository(input);
+  const url = input === '' || hasProtocol(input) ? input : stripCredentials(await expandGitUrl(input, context.cwd));
+  if (hasProtocol(url)) return repositoryFromUrl(url, context);
+  if (isPath(url)) return repositoryFromPath(url, context);
+  const scp = scpUrlPattern.exec(url)?.groups;
+  if (scp !== undefined) return repositoryFromHost(scp.host ?? '', scp.path ?? '', url, context);
+  if (url !== '' && isFolder(resolve(context.cwd, url))) return repositoryFromPath(url, context);
+  // No such folder exists, so treat `owner/name/` as a GitHub name with a stray trailing slash.
+  const slug = url.replace(/\/$/, '');
+  if (slugPattern.test(slug)) return toGitHubRepository(...slug.split('/')) ?? throwNotARepository(input);
+  return schemelessUrlPattern.test(url) ? repositoryFromUrl(`https://${url}`, context) : throwNotARepository(input);
 }
 
 /** `package.json` puts `git+` before the URL. */
@@ -75,20 +78,21 @@ const hasProtocol = (text: string): boolean => /^(?:https?|ssh|git|file):\/\//i.
 
 const isPath = (text: string): boolean => /^(?:\.{1,2}(?:\/|$)|\/|~(?:\/|$))/.test(text);
 
-function notOne(text: string): never {
+function throwNotARepository(text: string): never {
   const fix = 'give owner/name, an https, ssh or git URL, or the path of a git repository';
   throw new RepositoryError('not-a-repository', `"${text.slice(0, 200)}" is not a repository: ${fix}`);
 }
 
-function gitHubRepository(owner = '', rest = ''): Repository | null {
-  const name = rest.replace(/\.git$/, '');
-  return Slug.test(`${owner}/${name}`) && !/^\.{1,2}$/.test(name) ? { type: 'github', owner, name } : null;
+function toGitHubRepository(owner = '', rawName = ''): Repository | null {
+  const name = rawName.replace(/\.git$/, '');
+  return slugPattern.test(`${owner}/${name}`) && !/^\.{1,2}$/.test(name) ? { type: 'github', owner, name } : null;
 }
 
-async function urlRepository(text: string, here: Here): Promise<Repository> {
-  if (!URL.canParse(text)) return notOne(text);
+async function repositoryFromUrl(text: string, context: InputContext): Promise<Repository> {
+  if (!URL.canParse(text)) return throwNotARepository(text);
   const url = new URL(text);
-  if (url.protocol === 'file:') return url.host === '' ? pathRepository(fileURLToPath(url), here) : notOne(text);
+  if (url.protocol === 'file:')
+    return url.host === '' ? repositoryFromPath(fileURLToPath(url), context) : throwNotARepository(text);
   const isHttp = url.protocol.startsWith('http');
   if (url.password !== '' || (isHttp && url.username !== '')) {
     const fix = 'leave it out, and set GITHUB_TOKEN, a credential helper or an ssh key';
@@ -97,25 +101,32 @@ async function urlRepository(text: string, here: Here): Promise<Repository> {
       `the URL of ${url.host} contains a login, which every peer would see: ${fix}`,
     );
   }
-  // The port is part of an http server's identity. ssh uses another port of the same server.
-  return onServer(isHttp ? url.host : url.hostname, url.pathname, text, here);
+  // The port is part of an HTTP server's identity. ssh uses a different port on the same server, so ignore it there.
+  return repositoryFromHost(isHttp ? url.host : url.hostname, url.pathname, text, context);
 }
 
-/** Recognizes GitHub by its host, so that its http and ssh URLs give the same repository. */
-async function onServer(host: string, path: string, text: string, { env }: Here): Promise<Repository> {
+/** Recognizes GitHub by its host, so that its HTTP and ssh URLs yield the same repository. */
+async function repositoryFromHost(
+  host: string,
+  path: string,
+  text: string,
+  { env }: InputContext,
+): Promise<Repository> {
   const isHttp = /^https?:/i.test(text);
-  const isKnown = isHttp || isGitHub(host.toLowerCase(), isHttp, env);
-  const server = isKnown ? host.toLowerCase() : await sshHost(host);
-  // npm writes `github:owner/name`. It could also be a server that ssh knows by this name.
-  const isShort = server === 'github' && text.startsWith('github:');
-  if (!isShort && !isGitHub(server, isHttp, env)) return { type: 'git', url: text };
-  const { owner, name } = referenceIn(`https://${host}/${path.replace(/^\/+/, '')}`) ?? {};
-  return gitHubRepository(owner ?? '', name ?? '') ?? notOne(text);
+  const isRealHost = isHttp || isGitHub(host.toLowerCase(), isHttp, env);
+  const server = isRealHost ? host.toLowerCase() : await resolveSshAlias(host);
+  // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
+  const isNpmShorthand = server === 'github' && text.startsWith('github:');
+  if (!isNpmShorthand && !isGitHub(server, isHttp, env)) return { type: 'git', url: text };
+  const { owner, name } = parseReference(`https://${host}/${path.replace(/^\/+/, '')}`) ?? {};
+  return toGitHubRepository(owner ?? '', name ?? '') ?? throwNotARepository(text);
 }
 
-/** People with several GitHub accounts define a host alias for each in their ssh configuration. */
-async function sshHost(alias: string): Promise<string> {
-  // ssh would read this as an option.
+/**
+ * Resolves a host alias from the ssh configuration. Users with several GitHub accounts define one alias per account.
+ */
+async function resolveSshAlias(alias: string): Promise<string> {
+  // ssh would parse this alias as an option.
   if (alias.startsWith('-')) return alias;
   const { stdout } = await run('ssh', ['-G', alias]);
   return /^hostname (\S+)$/m.exec(stdout)?.[1]?.toLowerCase() ?? alias;
@@ -125,32 +136,32 @@ function isGitHub(host: string, isHttp: boolean, env: Environment): boolean {
   const { serverUrl } = gitHubSettings(env);
   if (!URL.canParse(serverUrl)) return false;
   const server = new URL(serverUrl);
-  const known = isHttp
+  const gitHubHosts = isHttp
     ? [server.host, `www.${server.host}`, `api.${server.host}`]
     : [server.hostname, `ssh.${server.hostname}`];
-  return known.includes(host);
+  return gitHubHosts.includes(host);
 }
 
-async function pathRepository(text: string, { cwd, host }: Here): Promise<Repository> {
+async function repositoryFromPath(text: string, { cwd, host }: InputContext): Promise<Repository> {
   const folder = resolve(cwd, text.replace(/^~(?=\/|$)/, homedir()));
   if (!isFolder(folder))
     throw new RepositoryError('not-a-repository', (nameOf) => `there is no folder ${folder}: check ${nameOf('repo')}`);
-  const path = await rootOf(folder);
+  const path = await gitRootOf(folder);
   const id = folderId(path);
   return { type: 'path', path, host, ...(id !== null && { folder: id }) };
 }
 
-/** The repository that the folder was cloned from. Throws RepositoryError. */
-export async function originOf(folder: string, here: Omit<Here, 'cwd'>): Promise<Repository> {
-  const cwd = await rootOf(folder);
+/** Returns the repository that the folder was cloned from. Throws RepositoryError. */
+export async function readOriginRepository(folder: string, context: Omit<InputContext, 'cwd'>): Promise<Repository> {
+  const cwd = await gitRootOf(folder);
   const origin = await originUrlOf(cwd);
   // In a remote's URL, git reads `a/b` as a folder, never as a repository on GitHub.
-  const isLocal = Slug.test(origin) && isFolder(resolve(cwd, origin));
-  return parseRepository(isLocal ? `./${origin}` : withoutLogin(origin), { ...here, cwd });
+  const isLocal = slugPattern.test(origin) && isFolder(resolve(cwd, origin));
+  return parseRepository(isLocal ? `./${origin}` : stripCredentials(origin), { ...context, cwd });
 }
 
-/** Removes the login from a URL, because a tool may have put a token into the clone's origin. */
-const withoutLogin = (url: string): string => url.replace(/^(https?:\/\/)[^/@]+@/i, '$1');
+/** Strips credentials from a URL, because a tool may have put a token into the clone's origin. */
+const stripCredentials = (url: string): string => url.replace(/^(https?:\/\/)[^/@]+@/i, '$1');
 
 function isFolder(path: string): boolean {
   try {
@@ -166,21 +177,21 @@ export interface IssueReference {
   readonly repository: Extract<Repository, { type: 'github' }> | null;
 }
 
-/** Reads the number of an issue, `owner/name#7`, or its address on the GitHub in use. Throws RepositoryError. */
+/** Parses an issue number, `owner/name#7`, or an issue URL on the configured GitHub server. Throws RepositoryError. */
 export function parseIssue(text: string, env: Environment): IssueReference {
-  const { host = null, owner = null, name = null, number = null, isPull = false } = referenceIn(text) ?? {};
+  const { host = null, owner = null, name = null, number = null, isPull = false } = parseReference(text) ?? {};
   if (host !== null && !isGitHub(host, true, env)) {
     const fix = `only ${gitHubSettings(env).serverUrl} is known here; set GITHUB_SERVER_URL for another`;
     throw new RepositoryError('not-an-issue', `${host} is not the GitHub in use: ${fix}`);
   }
-  if (number === null || (name !== null && owner === null)) return noIssue(text.trim());
+  if (number === null || (name !== null && owner === null)) return throwNotAnIssue(text.trim());
   if (isPull) {
-    throw new RepositoryError('not-an-issue', `${copied(text)} is a pull request: give the URL of an issue`);
+    throw new RepositoryError('not-an-issue', `${cleanPastedText(text)} is a pull request: give the URL of an issue`);
   }
   return { number, repository: owner === null || name === null ? null : { type: 'github', owner, name } };
 }
 
-function noIssue(text: string): never {
+function throwNotAnIssue(text: string): never {
   throw new RepositoryError(
     'not-an-issue',
     (nameOf) =>

@@ -1,44 +1,46 @@
 import { WorkspaceError } from '../../git/errors.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { branchesOf, type Task } from '../../protocol/record.ts';
+import { candidateBranchesOf, type Task } from '../../protocol/record.ts';
 import type { BranchTip } from '../forge/forge.ts';
-import { tipIn } from '../forge/git-branches.ts';
+import { readLocalTip } from '../forge/git-branches.ts';
 import { judgeTip } from './tip.ts';
 
-/** A result that the task has published, and its branch. */
+/** A result that the task has already pushed, and the branch that holds it. */
 export interface PublishedResult {
   readonly branch: string;
   readonly tip: BranchTip;
 }
 
 /**
- * Checks that one of the task's branches can be pushed. It runs before the agent starts, so no agent works on something that
- * cannot be published. The mirror must be up to date.
+ * Checks that at least one of the task's branches can be pushed. Runs before the agent starts, so that no agent works
+ * on a change that cannot be published. The mirror must be up to date.
  *
- * Returns the result if the task has published one already. The mesh knows of it, unless the electors' PCs were restored
- * from an older backup.
+ * Returns the task's already published result, or null. The mesh normally knows about such a result, unless the
+ * electors' PCs were restored from an older backup.
  * @throws WorkspaceError `branch-taken`.
  */
 export async function requireFreeBranch(
   { dir, branches }: Mirror,
   { task, attempt, event }: { readonly task: Task; readonly attempt: number; readonly event: string },
 ): Promise<PublishedResult | null> {
-  const own = branchesOf(task, event);
-  const [branch] = own;
-  const names = [...branches.keys()];
+  const candidates = candidateBranchesOf(task, event);
+  const [branch] = candidates;
+  const existingBranches = [...branches.keys()];
   // Git stores a branch as a file in a folder, so `peer` and `peer/issue-7` cannot both exist.
-  const rival = names.find((name) => branch.startsWith(`${name}/`) || name.startsWith(`${branch}/`));
-  if (rival !== undefined) {
-    const message = `the repository has a branch \`${rival}\`, so \`${branch}\` cannot be made: rename or delete \`${rival}\``;
+  const conflictingBranch = existingBranches.find(
+    (name) => branch.startsWith(`${name}/`) || name.startsWith(`${branch}/`),
+  );
+  if (conflictingBranch !== undefined) {
+    const message = `the repository has a branch \`${conflictingBranch}\`, so \`${branch}\` cannot be made: rename or delete \`${conflictingBranch}\``;
     throw new WorkspaceError('branch-taken', message);
   }
   let reason = '';
-  for (const name of own) {
-    const tip = branches.has(name) ? await tipIn(dir, `refs/heads/${name}`) : null;
-    const found = judgeTip(tip, { task: task.id, attempt, event, commit: null }, name);
-    if (found.type !== 'taken') return tip?.task === task.id ? { branch: name, tip } : null;
-    reason = found.reason;
-    if (found.by === 'duplicate') break;
+  for (const name of candidates) {
+    const tip = branches.has(name) ? await readLocalTip(dir, `refs/heads/${name}`) : null;
+    const verdict = judgeTip(tip, { task: task.id, attempt, event, commit: null }, name);
+    if (verdict.type !== 'taken') return tip?.task === task.id ? { branch: name, tip } : null;
+    reason = verdict.reason;
+    if (verdict.by === 'duplicate') break;
   }
   throw new WorkspaceError('branch-taken', reason);
 }

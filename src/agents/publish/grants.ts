@@ -1,6 +1,6 @@
 import type { PublishStep } from '../../protocol/agent.ts';
 
-/** Permission to start one step, for a limited time. */
+/** The leader's time-limited permission to start one publish step. */
 export interface Grant {
   isValid(): boolean;
 }
@@ -12,36 +12,36 @@ export interface Clocks {
 const readClocks = (): Clocks => ({ monoMs: performance.now(), wallMs: Date.now() });
 
 /**
- * Lets a job wait for the grant that it asked for. A grant that no job waits for is dropped. A grant expires by either
- * clock, because the monotonic one stands still while a laptop sleeps (P4).
+ * Lets a job wait for the grant that it requested. A grant is dropped if no job is waiting for it. A grant expires by
+ * the monotonic clock or the wall clock, because the monotonic clock stops while a laptop sleeps (P4).
  */
 export class Grants {
-  readonly #clocks: () => Clocks;
-  #waiting: { readonly step: PublishStep; readonly resolve: (grant: Grant) => void } | null = null;
+  readonly #readClocks: () => Clocks;
+  #waiter: { readonly step: PublishStep; readonly resolve: (grant: Grant) => void } | null = null;
 
   constructor(clocks: () => Clocks = readClocks) {
-    this.#clocks = clocks;
+    this.#readClocks = clocks;
   }
 
-  give(step: PublishStep, validMs: number): void {
-    if (this.#waiting?.step !== step) return;
-    const given = this.#clocks();
-    this.#waiting.resolve({
+  deliver(step: PublishStep, validMs: number): void {
+    if (this.#waiter?.step !== step) return;
+    const grantedAt = this.#readClocks();
+    this.#waiter.resolve({
       isValid: () => {
-        const { monoMs, wallMs } = this.#clocks();
-        return monoMs - given.monoMs < validMs && Math.abs(wallMs - given.wallMs) < validMs;
+        const { monoMs, wallMs } = this.#readClocks();
+        return monoMs - grantedAt.monoMs < validMs && Math.abs(wallMs - grantedAt.wallMs) < validMs;
       },
     });
-    this.#waiting = null;
+    this.#waiter = null;
   }
 
-  /** Waits without a time limit. Rejects when `signal` aborts. */
-  next(step: PublishStep, signal: AbortSignal): Promise<Grant> {
+  /** Waits for the next grant for `step`, without a timeout. Rejects when `signal` aborts. */
+  waitFor(step: PublishStep, signal: AbortSignal): Promise<Grant> {
     const { promise, resolve, reject } = Promise.withResolvers<Grant>();
     const onAbort = (): void => reject(signal.reason);
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
-    this.#waiting = { step, resolve };
+    this.#waiter = { step, resolve };
     return promise.finally(() => signal.removeEventListener('abort', onAbort));
   }
 }

@@ -1,14 +1,14 @@
-import { allEnded } from '../../base/all-ended.ts';
-import { onlyWorkflows } from '../../git/commit/workflows.ts';
+import { awaitAll } from '../../base/all-ended.ts';
+import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { wayAround } from '../forge/refusal.ts';
+import { workaroundFor } from '../forge/refusal.ts';
 import type { Review } from '../review/review.ts';
 import { describeWork } from './describe.ts';
-import { withNewestBase } from './newest-base.ts';
+import { updateFromBase } from './newest-base.ts';
 import type { Preflight } from './preflight.ts';
-import type { Published, Publisher } from './publisher.ts';
+import type { Publisher, PublishOutcome } from './publisher.ts';
 import type { WorkDescription } from './pull-request.ts';
 
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
@@ -18,55 +18,63 @@ export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict
   readonly isCurrent: boolean;
 }
 
-/** The base may move again while the work is merged with it. */
-const mostMerges = 3;
+/** Maximum number of merges with the base branch, which may move again during each merge. */
+const maxMerges = 3;
 
-interface Parts {
+interface PublishWorkDeps {
   readonly task: Task;
   readonly workspace: Workspace;
   readonly publisher: Publisher;
   readonly preflight: Preflight;
   readonly signal: AbortSignal;
-  readonly say: (text: string) => void;
+  readonly reportProgress: (text: string) => void;
 }
 
-/** Publishes the part of the work that may be published. @throws WorkspaceError if there is none. */
+/**
+ * Publishes the publishable part of the work.
+ * @throws WorkspaceError if no part is publishable.
+ */
 export async function publishWork(
-  { task, workspace, publisher, preflight, signal, say }: Parts,
+  { task, workspace, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
   { commit: work, isCurrent, summary, verdict, review }: FinishedWork,
-): Promise<Published> {
-  const isMore = task.body.source.type === 'pull';
-  const [{ commit, leftOut }, isNewBranch] = await allEnded([
-    workspace.readyToPublish(work, signal),
-    isCurrent && !isMore && workspace.lacksBranch(publisher.branch, signal),
+): Promise<PublishOutcome> {
+  const isFollowUp = task.body.source.type === 'pull';
+  const [{ commit, leftOut }, isNewBranch] = await awaitAll([
+    workspace.prepareToPublish(work, signal),
+    isCurrent && !isFollowUp && workspace.isBranchMissing(publisher.branch, signal),
   ]);
-  if (commit === null) throw onlyWorkflows(task.id);
-  say(`publishing ${commit.slice(0, 10)}`);
+  if (commit === null) throw onlyWorkflowsError(task.id);
+  reportProgress(`publishing ${commit.slice(0, 10)}`);
   const { publishDir, base } = workspace;
-  // Only the text of the pull request needs this, so the push need not wait for it.
-  const describing = describeWork(workspace, commit, task, signal).then((about) => ({
+  // Not awaited here: only the pull request's text needs the description, so the push can start first.
+  const pendingDescription = describeWork(workspace, commit, task, signal).then((details) => ({
     summary,
     verdict,
     review,
     leftOut,
     lacksSignature: preflight.lacksSignature,
-    ...about,
+    ...details,
   }));
-  const target = isMore ? task.body.base : base.branch;
-  const publish = async (work: CommitId, merges: number): Promise<Published> => {
-    const described = merges === 0 ? describing : Promise.resolve({ ...(await describing), mergedWith: target });
+  const baseBranch = isFollowUp ? task.body.base : base.branch;
+  const publish = async (work: CommitId, mergeCount: number): Promise<PublishOutcome> => {
+    const description =
+      mergeCount === 0
+        ? pendingDescription
+        : Promise.resolve({ ...(await pendingDescription), mergedWith: baseBranch });
     try {
-      return await (isMore
-        ? publisher.addToPull(work, base.commit, publishDir, described)
-        : publisher.publish(work, publishDir, described, isNewBranch));
+      return await (isFollowUp
+        ? publisher.addToPull(work, base.commit, publishDir, description)
+        : publisher.publish(work, publishDir, description, isNewBranch));
     } catch (error) {
-      if (wayAround(error) !== 'merge-base' || target === null || merges >= mostMerges) throw error;
-      const merged = await withNewestBase({ workspace, identity: preflight.identity, signal }, work, target);
-      if (merged === null) throw error;
-      say(`GitHub takes the work only with the newest workflows of ${target}: publishing ${merged.slice(0, 10)}`);
-      return publish(merged, merges + 1);
+      if (workaroundFor(error) !== 'merge-base' || baseBranch === null || mergeCount >= maxMerges) throw error;
+      const mergedCommit = await updateFromBase({ workspace, identity: preflight.identity, signal }, work, baseBranch);
+      if (mergedCommit === null) throw error;
+      reportProgress(
+        `GitHub takes the work only with the newest workflows of ${baseBranch}: publishing ${mergedCommit.slice(0, 10)}`,
+      );
+      return publish(mergedCommit, mergeCount + 1);
     }
   };
-  const [published] = await allEnded([publish(commit, 0), describing]);
+  const [published] = await awaitAll([publish(commit, 0), pendingDescription]);
   return published;
 }

@@ -1,187 +1,200 @@
-import { pauseAfter, retrying } from '../../base/retry.ts';
-import type { Checks } from '../../git/commit/commit.ts';
-import { type ChangeSummary, repliesTo, splitReplies } from '../../github/text/replies.ts';
-import { isVerified, verdictOf } from '../../project/testing/verdict.ts';
+import { waitBeforeRetry, withRetries } from '../../base/retry.ts';
+import type { CommitChecks } from '../../git/commit/commit.ts';
+import { buildReplies, type ChangeSummary, splitReplies } from '../../github/text/replies.ts';
+import { isVerified, verdictFromTrailer } from '../../project/testing/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
-import { branchesOf } from '../../protocol/record.ts';
+import { candidateBranchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
-import { type Ending, failed } from '../ending.ts';
+import { type AttemptResult, failedResult } from '../ending.ts';
 import type { Forge } from '../forge/forge.ts';
 import type { Grant, Grants } from './grants.ts';
-import { pullRequestText, type WorkDescription } from './pull-request.ts';
+import { formatPullRequest, type WorkDescription } from './pull-request.ts';
 import { judgePullTip, judgeTip } from './tip.ts';
 
-export interface PublisherParts {
+export interface PublisherDeps {
   readonly job: Job;
-  /** What the task answers: see `eventOf`. */
+  /** The event that the task responds to. See `eventOf`. */
   readonly event: string;
   readonly forge: Forge;
   readonly grants: Grants;
   readonly report: (report: AgentReport) => void;
-  /** Comments that came while the agent worked. They get an answer, like those that the task began with. */
+  /**
+   * Returns the ids of comments that arrived while the agent worked. They get a reply, like the task's initial
+   * comments.
+   */
   readonly comments: () => readonly number[];
   /** The cost of this attempt so far. */
   readonly costUsd: () => number | null;
-  /** The models of all attempts. */
+  /** Returns the models used across all attempts. */
   readonly models?: () => readonly string[];
   readonly backoffMs: readonly number[];
   readonly signal: AbortSignal;
 }
 
-/** How publishing ended. The job adds what it cost. */
-export type Published = { readonly type: 'done'; readonly result: TaskResult } | Ending;
+/** The outcome of publishing. The job adds the cost. */
+export type PublishOutcome = { readonly type: 'done'; readonly result: TaskResult } | AttemptResult;
 
-/** After this many lost races, somebody else is using the branch. */
-const MaxMoves = 5;
+/** Maximum number of lost push races. After that, assume that someone else is using the branch. */
+const maxLostRaces = 5;
 
-/** Publishes a commit. Each step needs a grant of its own. */
+/** Pushes a commit, then opens the pull request or replies on it. Each step needs its own grant from the leader. */
 export class Publisher {
-  readonly #parts: PublisherParts;
+  readonly #deps: PublisherDeps;
   readonly #branches: readonly [string, ...string[]];
   readonly #isFollowUp: boolean;
   #branch: string;
 
-  constructor(parts: PublisherParts) {
-    this.#parts = parts;
-    this.#branches = branchesOf(parts.job.task, parts.event);
+  constructor(deps: PublisherDeps) {
+    this.#deps = deps;
+    this.#branches = candidateBranchesOf(deps.job.task, deps.event);
     this.#branch = this.#branches[0];
-    this.#isFollowUp = parts.job.task.body.source.type === 'pull';
+    this.#isFollowUp = deps.job.task.body.source.type === 'pull';
   }
 
-  /** Where the result goes, unless the branch is taken. */
+  /** The branch to publish on. Changes to the next candidate if the branch is taken. */
   get branch(): string {
     return this.#branch;
   }
 
   /**
-   * Does only the remaining steps if an earlier attempt has already pushed its commit. Otherwise returns null. A
-   * follow-up also accepts the commit of another task that answers the same event.
+   * If an earlier attempt has already pushed its commit, runs the remaining steps. Otherwise returns null. A follow-up
+   * also accepts another task's commit that responds to the same event.
    */
-  async finishEarlier(): Promise<Published | null> {
-    const { job, event } = this.#parts;
+  async resumeEarlierPublish(): Promise<PublishOutcome | null> {
+    const { job, event } = this.#deps;
     if (job.publication === null && !this.#isFollowUp) return null;
     for (const branch of this.#branches) {
-      const tip = await this.#tip(branch);
-      const isThere = this.#isFollowUp ? tip?.event === event : tip?.commit === job.publication?.commit;
-      if (!tip || !isThere) continue;
+      const tip = await this.#readTip(branch);
+      const isPushed = this.#isFollowUp ? tip?.event === event : tip?.commit === job.publication?.commit;
+      if (!tip || !isPushed) continue;
       this.#branch = branch;
       return this.adopt(tip.commit, tip);
     }
     return null;
   }
 
-  /** Takes a commit for the result that the mesh has already pushed. */
-  adopt(commit: CommitId, checks: Checks | null, branch = this.#branch): Promise<Published> {
+  /** Accepts an already pushed commit as the result, and runs the remaining steps. */
+  adopt(commit: CommitId, checks: CommitChecks | null, branch = this.#branch): Promise<PublishOutcome> {
     this.#branch = branch;
-    return this.#open(commit, { summary: null, ...known(checks) });
+    return this.#openPullRequest(commit, { summary: null, ...descriptionFromChecks(checks) });
   }
 
   /**
-   * Pushes the commit and opens the pull request. If the connection breaks or somebody else pushes first, it reads the
-   * branch again to see what happened, and asks for a new grant. `isNewBranch`: the branch was missing a moment ago, so
-   * it need not be read first. If that has changed, the server refuses the push. `describing` is needed after the push.
+   * Pushes the commit and opens the pull request. After a connection failure or a lost push race, rereads the branch
+   * and requests a new grant.
+   *
+   * `isNewBranch` skips the first read, because the branch did not exist a moment ago. If it exists by now, the server
+   * rejects the push. `pendingDescription` is awaited only after the push.
    */
   async publish(
     commit: CommitId,
     gitDir: string,
-    describing: Promise<WorkDescription>,
+    pendingDescription: Promise<WorkDescription>,
     isNewBranch = false,
-  ): Promise<Published> {
-    const { job, event, forge, backoffMs, signal } = this.#parts;
-    const own = { task: job.task.id, attempt: job.attempt, event, commit };
+  ): Promise<PublishOutcome> {
+    const { job, event, forge, backoffMs, signal } = this.#deps;
+    const ourWork = { task: job.task.id, attempt: job.attempt, event, commit };
     let isMissing = isNewBranch;
-    for (let moves = 0, failures = 0; moves < MaxMoves; ) {
-      const tip = isMissing ? null : await this.#tip();
+    for (let lostRaces = 0, failures = 0; lostRaces < maxLostRaces; ) {
+      const tip = isMissing ? null : await this.#readTip();
       isMissing = false;
-      const found = judgeTip(tip, own, this.#branch);
-      if (found.type === 'taken') {
-        const next = this.#branches[this.#branches.indexOf(this.#branch) + 1];
-        if (found.by === 'duplicate' || next === undefined) return failed(found.reason, null, true);
-        this.#branch = next;
+      const verdict = judgeTip(tip, ourWork, this.#branch);
+      if (verdict.type === 'taken') {
+        const nextBranch = this.#branches[this.#branches.indexOf(this.#branch) + 1];
+        if (verdict.by === 'duplicate' || nextBranch === undefined) return failedResult(verdict.reason, null, true);
+        this.#branch = nextBranch;
         continue;
       }
-      if (found.type === 'there') {
-        const isOwn = found.commit === commit;
-        const description = await describing;
-        return this.#open(found.commit, isOwn ? description : { ...description, ...known(tip) });
+      if (verdict.type === 'there') {
+        const isOurCommit = verdict.commit === commit;
+        const description = await pendingDescription;
+        return this.#openPullRequest(
+          verdict.commit,
+          isOurCommit ? description : { ...description, ...descriptionFromChecks(tip) },
+        );
       }
-      const { expectedTip } = found;
-      await this.#granted('push', commit, expectedTip);
+      const { expectedTip } = verdict;
+      await this.#acquireGrant('push', commit, expectedTip);
       try {
-        const pushed = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip });
-        if (pushed.type === 'pushed') return this.#open(commit, await describing);
-        moves += 1;
+        const pushResult = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip });
+        if (pushResult.type === 'pushed') return this.#openPullRequest(commit, await pendingDescription);
+        lostRaces += 1;
       } catch (error) {
         const pauseMs = backoffMs[failures];
         if (pauseMs === undefined) throw error;
         failures += 1;
-        await pauseAfter(error, pauseMs, signal);
+        await waitBeforeRetry(error, pauseMs, signal);
       }
     }
-    return failed(`the branch \`${this.#branch}\` moved with every push`, null);
+    return failedResult(`the branch \`${this.#branch}\` moved with every push`, null);
   }
 
   /**
-   * Adds the commit to the branch of the task's pull request, on top of `start`. Never overwrites a commit: if somebody
-   * else has pushed, the next attempt continues from there.
+   * Pushes the commit to the branch of the task's pull request, on top of `start`. Never overwrites a commit: if
+   * someone else has pushed, the next attempt continues from the new tip.
    */
   async addToPull(
     commit: CommitId,
     start: CommitId,
     gitDir: string,
-    describing: Promise<WorkDescription>,
-  ): Promise<Published> {
-    const { event, forge, backoffMs, signal } = this.#parts;
-    let added = commit;
-    const push = async (): Promise<Published | null> => {
-      const found = judgePullTip(await this.#tip(), { event, commit, start });
-      if (found.type === 'gone') return failed(`the branch \`${this.#branch}\` was deleted`, null, true);
-      if (found.type === 'there') {
-        added = found.commit;
+    pendingDescription: Promise<WorkDescription>,
+  ): Promise<PublishOutcome> {
+    const { event, forge, backoffMs, signal } = this.#deps;
+    let tipCommit = commit;
+    const push = async (): Promise<PublishOutcome | null> => {
+      const verdict = judgePullTip(await this.#readTip(), { event, commit, start });
+      if (verdict.type === 'gone') return failedResult(`the branch \`${this.#branch}\` was deleted`, null, true);
+      if (verdict.type === 'there') {
+        tipCommit = verdict.commit;
         return null;
       }
-      if (found.type === 'push') {
-        await this.#granted('push', commit, start);
-        const pushed = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip: start });
-        if (pushed.type === 'pushed') return null;
+      if (verdict.type === 'push') {
+        await this.#acquireGrant('push', commit, start);
+        const pushResult = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip: start });
+        if (pushResult.type === 'pushed') return null;
       }
-      return failed(`somebody pushed to \`${this.#branch}\` meanwhile: the next attempt continues from there`, null);
+      return failedResult(
+        `somebody pushed to \`${this.#branch}\` meanwhile: the next attempt continues from there`,
+        null,
+      );
     };
-    const ended = await retrying(push, backoffMs, signal);
-    if (ended !== null) return ended;
-    const description = await describing;
-    if (added === commit) return this.#open(added, description);
-    // Another task has answered the same event with a commit of its own.
-    const { files: _, ...others } = description;
-    return this.#open(added, others);
+    const failure = await withRetries(push, backoffMs, signal);
+    if (failure !== null) return failure;
+    const description = await pendingDescription;
+    if (tipCommit === commit) return this.#openPullRequest(tipCommit, description);
+    // Another task has responded to the same event with its own commit, so our file list does not apply.
+    const { files: _, ...descriptionWithoutFiles } = description;
+    return this.#openPullRequest(tipCommit, descriptionWithoutFiles);
   }
 
-  /** Answers the reviewers. `commit` is the tip of the pull request's branch. */
-  async reply(commit: CommitId, description: WorkDescription): Promise<Published> {
-    const { job, event, forge, backoffMs, signal } = this.#parts;
+  /** Replies to the reviewers. `commit` is the tip of the pull request's branch. */
+  async reply(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
+    const { job, event, forge, backoffMs, signal } = this.#deps;
     const { source } = job.task.body;
     if (source.type !== 'pull') throw new Error('bug: a reply without a pull request');
     const verified = isVerified(description.verdict);
     const changes = { commit, files: description.files ?? null };
-    const comments = [...(source.comments ?? []), ...this.#parts.comments()];
-    const replies = repliesTo({ ...source, comments }, splitReplies(description.summary), event, changes);
-    const isReady = verified === true && source.adopted !== true;
+    const comments = [...(source.comments ?? []), ...this.#deps.comments()];
+    const replies = buildReplies({ ...source, comments }, splitReplies(description.summary), event, changes);
+    const shouldMarkReady = verified === true && source.adopted !== true;
     const send = async (): Promise<void> => {
-      await this.#granted('open', commit, commit);
+      await this.#acquireGrant('open', commit, commit);
       await forge.reply(source.number, replies);
-      if (isReady) await forge.markReady(source.number);
+      if (shouldMarkReady) await forge.markReady(source.number);
     };
-    if (replies.length > 0 || isReady) await retrying(send, backoffMs, signal);
+    if (replies.length > 0 || shouldMarkReady) await withRetries(send, backoffMs, signal);
     const { number, url } = source;
     const result = { branch: this.#branch, commit, pullRequest: { number, url, state: 'open' as const } };
     return { type: 'done', result: verified === null ? result : { ...result, verified } };
   }
 
-  /** If the tests fail, the pull request is a draft. */
-  async #open(commit: CommitId, description: WorkDescription): Promise<Published> {
-    const { job, event, forge, costUsd, backoffMs, signal } = this.#parts;
+  /**
+   * Opens the pull request, as a draft if the tests failed. A follow-up replies on its existing pull request instead.
+   */
+  async #openPullRequest(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
+    const { job, event, forge, costUsd, backoffMs, signal } = this.#deps;
     if (this.#isFollowUp) return this.reply(commit, description);
     const verified = isVerified(description.verdict);
     const { review } = description;
@@ -189,19 +202,19 @@ export class Publisher {
       ...(verified !== null && { verified }),
       ...(review && { secondLook: { by: review.by, remarks: review.remarks } }),
     };
-    const published = (result: TaskResult): Published => ({ type: 'done', result: { ...result, ...checks } });
-    if (!forge.opensPullRequests) return published({ branch: this.#branch, commit, pullRequest: null });
-    const total = addUsd(job.earlierCostUsd, costUsd() ?? 0);
-    const said = splitReplies(description.summary);
-    const { title, body } = pullRequestText(
+    const toOutcome = (result: TaskResult): PublishOutcome => ({ type: 'done', result: { ...result, ...checks } });
+    if (!forge.opensPullRequests) return toOutcome({ branch: this.#branch, commit, pullRequest: null });
+    const totalCostUsd = addUsd(job.earlierCostUsd, costUsd() ?? 0);
+    const agentText = splitReplies(description.summary);
+    const { title, body } = formatPullRequest(
       job.task,
       job.attempt,
-      { ...description, summary: said.summary, models: this.#parts.models?.() ?? [] },
-      total,
+      { ...description, summary: agentText.summary, models: this.#deps.models?.() ?? [] },
+      totalCostUsd,
     );
     const draft = verified === false;
     const open = async (): Promise<TaskResult> => {
-      await this.#granted('open', commit, commit);
+      await this.#acquireGrant('open', commit, commit);
       const opened = await forge.openPullRequest({
         branch: this.#branch,
         branches: this.#branches,
@@ -214,40 +227,43 @@ export class Publisher {
         labels: job.task.body.labels ?? [],
         commit,
       });
-      const replies = this.#repliesOnIssue(opened, said, { commit, files: description.files ?? null });
+      const replies = this.#buildIssueReplies(opened, agentText, { commit, files: description.files ?? null });
       if (opened.pullRequest !== null && replies.length > 0) await forge.reply(opened.pullRequest.number, replies);
       return opened;
     };
-    return published(await retrying(open, backoffMs, signal));
+    return toOutcome(await withRetries(open, backoffMs, signal));
   }
 
-  /** People have commented on the issue while the agent worked. The answers are on the pull request. */
-  #repliesOnIssue({ pullRequest }: TaskResult, said: ReturnType<typeof splitReplies>, changes: ChangeSummary) {
-    const { source } = this.#parts.job.task.body;
-    const comments = [...this.#parts.comments()];
+  /**
+   * Builds the replies to issue comments that arrived while the agent worked. The replies are posted on the pull
+   * request.
+   */
+  #buildIssueReplies({ pullRequest }: TaskResult, agentText: ReturnType<typeof splitReplies>, changes: ChangeSummary) {
+    const { source } = this.#deps.job.task.body;
+    const comments = [...this.#deps.comments()];
     if (source.type !== 'issue' || pullRequest === null || comments.length === 0) return [];
-    const asked = { threads: [], comments, onIssue: { number: source.number, comments }, url: pullRequest.url };
-    return repliesTo(asked, said, this.#parts.event, changes);
+    const replyTargets = { threads: [], comments, onIssue: { number: source.number, comments }, url: pullRequest.url };
+    return buildReplies(replyTargets, agentText, this.#deps.event, changes);
   }
 
-  /** Asks for a grant until one arrives in time. */
-  async #granted(step: PublishStep, commit: CommitId, expectedTip: CommitId | null): Promise<void> {
-    const { grants, report, signal } = this.#parts;
+  /** Requests a grant, and repeats the request until a grant arrives that has not expired. */
+  async #acquireGrant(step: PublishStep, commit: CommitId, expectedTip: CommitId | null): Promise<void> {
+    const { grants, report, signal } = this.#deps;
     for (let grant: Grant | null = null; grant === null || !grant.isValid(); ) {
-      const next = grants.next(step, signal);
+      const pendingGrant = grants.waitFor(step, signal);
       report({ type: 'ready', step, commit, expectedTip });
-      grant = await next;
+      grant = await pendingGrant;
     }
   }
 
-  #tip(branch = this.#branch): ReturnType<Forge['tip']> {
-    const { forge, backoffMs, signal } = this.#parts;
-    return retrying(() => forge.tip(branch), backoffMs, signal);
+  #readTip(branch = this.#branch): ReturnType<Forge['tip']> {
+    const { forge, backoffMs, signal } = this.#deps;
+    return withRetries(() => forge.tip(branch), backoffMs, signal);
   }
 }
 
-/** What the trailers of a published commit say about it. */
-const known = (checks: Checks | null): Pick<WorkDescription, 'verdict' | 'review'> => ({
-  verdict: verdictOf(checks?.verified ?? null),
+/** Rebuilds the test verdict and the review from the trailers of a published commit. */
+const descriptionFromChecks = (checks: CommitChecks | null): Pick<WorkDescription, 'verdict' | 'review'> => ({
+  verdict: verdictFromTrailer(checks?.verified ?? null),
   review: checks?.review ?? null,
 });

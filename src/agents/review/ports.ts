@@ -1,19 +1,19 @@
 import type { Task } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import type { ReviewNews, ReviewRequest } from '../../protocol/values/review.ts';
+import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
 
-/** Asks the free PCs that have the agent. Null if none of them has reviewed the work. */
+/** Requests a review from the idle PCs that have the reviewing agent. Resolves to null if no PC reviewed the work. */
 export type AskForReview = (
   request: ReviewRequest,
-  onNews: (news: ReviewNews) => void,
+  onNews: (news: ReviewUpdate) => void,
   signal: AbortSignal,
-) => Promise<ReviewNews | null>;
+) => Promise<ReviewUpdate | null>;
 
-/** Reviews the work of another PC. Null if this one has no such agent, or is not free. */
+/** Reviews another PC's work. Returns null if this PC is busy or does not have the requested agent. */
 export type GiveReview = (
   task: Task,
   request: ReviewRequest,
   from: PeerId,
-  onNews: (news: ReviewNews) => void,
+  onNews: (news: ReviewUpdate) => void,
   signal: AbortSignal,
-) => Promise<ReviewNews> | null;
+) => Promise<ReviewUpdate> | null;

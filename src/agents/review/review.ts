@@ -1,16 +1,19 @@
-import { harmless, harmlessLine } from '../../base/harmless.ts';
+import { sanitizeForForge, sanitizeLineForForge } from '../../base/harmless.ts';
 import type { ReviewTrailer } from '../../git/commit/commit.ts';
-import { fenced } from '../../github/text/fenced.ts';
+import { toCodeBlock } from '../../github/text/fenced.ts';
 
-/** What came of letting another agent read a change before it is published. */
+/** The result of a second agent's review of a change before it is published. */
 export interface Review extends ReviewTrailer {
-  /** The remarks, or why there is no review. Absent if only an earlier attempt knew. */
+  /**
+   * The text of the remarks, or the reason why there was no review. Absent if the review happened in an earlier
+   * attempt.
+   */
   readonly said?: string;
-  /** Whether the first agent has finished its work again after the remarks. Absent if unknown. */
+  /** Whether the authoring agent finished another pass after receiving the remarks. Absent if unknown. */
   readonly isAnswered?: boolean;
 }
 
-/** One line for a log. */
+/** Formats the review as one log line. */
 export function describeReview({ by, remarks, said = '' }: Review): string {
   if (remarks === null) return `not reviewed: ${by} ${said}`;
   return remarks === 0
@@ -18,18 +21,25 @@ export function describeReview({ by, remarks, said = '' }: Review): string {
     : `${by} has ${remarksText(remarks)}: ${said.replaceAll('\n', ' ')}`;
 }
 
-const maxReason = 500;
+const maxReasonLength = 500;
 
-/** For a pull request. It says nothing that GitHub would act on, whatever the reviewer has said. */
+/** Formats the review for a pull request. The reviewer's text is sanitized so that GitHub does not act on it. */
 export function reviewText({ by, remarks, said, isAnswered }: Review): string {
   if (remarks === null) {
-    const why = harmlessLine(said ?? 'could not do it in an earlier attempt', maxReason).replace(/\.$/, '');
-    return `**Nobody has reviewed this change yet:** ${by} ${why}.`;
+    const reason = sanitizeLineForForge(said ?? 'could not do it in an earlier attempt', maxReasonLength).replace(
+      /\.$/,
+      '',
+    );
+    return `**Nobody has reviewed this change yet:** ${by} ${reason}.`;
   }
   if (remarks === 0) return `Reviewed by ${by}, which found nothing to correct.`;
-  const then = { true: ', which the agent has answered', false: ', which the agent has **not** answered', unknown: '' };
-  const sentence = `Reviewed by ${by}: ${remarksText(remarks)}${then[`${isAnswered ?? 'unknown'}`]}`;
-  return said === undefined ? `${sentence}.` : `${sentence}:\n\n${fenced(harmless(said))}`;
+  const answerSuffixes = {
+    true: ', which the agent has answered',
+    false: ', which the agent has **not** answered',
+    unknown: '',
+  };
+  const sentence = `Reviewed by ${by}: ${remarksText(remarks)}${answerSuffixes[`${isAnswered ?? 'unknown'}`]}`;
+  return said === undefined ? `${sentence}.` : `${sentence}:\n\n${toCodeBlock(sanitizeForForge(said))}`;
 }
 
 const remarksText = (count: number): string => (count === 1 ? '1 remark' : `${count} remarks`);

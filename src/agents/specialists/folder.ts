@@ -4,124 +4,138 @@ import { basename, extname, join, relative, sep } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
 import { readText, TextError } from '../../base/typed/text-file.ts';
-import { byText } from '../../protocol/values/ids.ts';
-import { ownFile } from '../../sandbox/processes/own-files.ts';
-import { type NoSpecialist, type Parsed, parseSpecialist } from './parse.ts';
-import type { FiledSpecialist, SpecialistFolder, SpecialistOrigin, SpecialistProblem } from './specialist.ts';
+import { compareStrings } from '../../protocol/values/ids.ts';
+import { resolveInstalledFile } from '../../sandbox/processes/own-files.ts';
+import { type ParsedSpecialist, parseSpecialist, type SkippedSpecialistFile } from './parse.ts';
+import type { LoadedSpecialist, SpecialistFolder, SpecialistOrigin, SpecialistProblem } from './specialist.ts';
 
-/** In bytes. A prompt may become a single command-line argument, which Linux limits to 128 KiB. */
-export const largestFile = 64 * 1024;
-const mostFiles = 1_000;
-/** All files and folders that are looked at. A link may lead to a whole disk. */
-const mostEntries = 10_000;
+/**
+ * Maximum size of a specialist file. The prompt may be passed as one command-line argument, which Linux limits to 128
+ * KiB.
+ */
+export const maxSpecialistFileBytes = 64 * 1024;
+const maxFiles = 1_000;
+/** Maximum number of directory entries to visit. A symlink could otherwise lead the walk across a whole disk. */
+const maxEntries = 10_000;
 
-/** A folder of specialists, and which files may be read from it. */
+/** A folder of specialist files, and the limit on where its symlinks may point. */
 interface SpecialistSource {
   readonly folder: string;
   readonly origin: SpecialistOrigin;
-  /** Links that lead out of this folder are not followed; null if all links may be followed. */
+  /** Symlinks that point outside this folder are not followed. Null allows all symlinks. */
   readonly root: string | null;
 }
 
-export const builtInSpecialists = (): Promise<SpecialistFolder> =>
-  readPlace({ folder: ownFile(join(import.meta.dirname, 'builtin')), origin: 'built-in', root: null });
+export const readBuiltInSpecialists = (): Promise<SpecialistFolder> =>
+  readSource({ folder: resolveInstalledFile(join(import.meta.dirname, 'builtin')), origin: 'built-in', root: null });
 
-/** The person's own specialists, in the peer's state folder. They may be links to any place. */
-export const ownSpecialists = (home: string): Promise<SpecialistFolder> =>
-  readPlace({ folder: join(home, 'agents'), origin: 'home', root: null });
+/** Reads the user's specialists from the peer's state folder. Symlinks may point anywhere. */
+export const readUserSpecialists = (home: string): Promise<SpecialistFolder> =>
+  readSource({ folder: join(home, 'agents'), origin: 'home', root: null });
 
-/** The specialists of a repository, in a clone or a checkout. Anybody may have written them. */
-export const repositorySpecialists = (root: string): Promise<SpecialistFolder> =>
-  readPlace({ folder: join(root, '.claude', 'agents'), origin: 'repository', root });
+/** Reads a repository's specialists from a clone or checkout. These files are untrusted. */
+export const readRepositorySpecialists = (root: string): Promise<SpecialistFolder> =>
+  readSource({ folder: join(root, '.claude', 'agents'), origin: 'repository', root });
 
-type Filed<Result> = Result & { readonly path: string };
+type WithPath<Result> = Result & { readonly path: string };
 
-/** Never rejects: an unreadable file becomes a problem in the result. */
-async function readPlace(place: SpecialistSource): Promise<SpecialistFolder> {
+/** Reads all specialist files of a source. Never rejects: an unreadable file is reported as a problem in the result. */
+async function readSource(source: SpecialistSource): Promise<SpecialistFolder> {
   const paths: string[] = [];
-  const read: (Filed<Parsed | NoSpecialist> | SpecialistProblem)[] = [];
-  for await (const found of filesIn(place.folder, place, { folders: new Set(), entries: 0 })) {
-    if (typeof found !== 'string') read.push(found);
-    else if (paths.push(found) > mostFiles) break;
+  const results: (WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem)[] = [];
+  for await (const pathOrProblem of walkMarkdownFiles(source.folder, source, { folders: new Set(), entries: 0 })) {
+    if (typeof pathOrProblem !== 'string') results.push(pathOrProblem);
+    else if (paths.push(pathOrProblem) > maxFiles) break;
   }
-  const isTooMany = paths.length > mostFiles;
-  // A peer does not start with a part of the person's own files, so reading them would only take time.
-  const isRead = !isTooMany || place.origin === 'repository';
-  for (const path of isRead ? paths.slice(0, mostFiles) : []) read.push(await readFiled(path, place));
-  if (isTooMany) read.push(tooMany(place, mostFiles));
-  return sorted(read, place.origin);
+  const hasTooManyFiles = paths.length > maxFiles;
+  // Too many files in the user's folder keeps the peer from starting, so there is no point in reading them.
+  const shouldRead = !hasTooManyFiles || source.origin === 'repository';
+  for (const path of shouldRead ? paths.slice(0, maxFiles) : []) results.push(await readSpecialistFile(path, source));
+  if (hasTooManyFiles) results.push(tooManyFilesProblem(source, maxFiles));
+  return groupResults(results, source.origin);
 }
 
-const tooMany = (place: SpecialistSource, most: number): SpecialistProblem => ({
-  path: shownAs(place.folder, place),
+const tooManyFilesProblem = (source: SpecialistSource, limit: number): SpecialistProblem => ({
+  path: toDisplayPath(source.folder, source),
   line: null,
-  message: `more than ${most} files${place.origin === 'repository' ? ': the rest is left out' : ', the limit'}`,
+  message: `more than ${limit} files${source.origin === 'repository' ? ': the rest is left out' : ', the limit'}`,
 });
 
-/** If two files define the same name, the first one is used. */
-function sorted(
-  read: readonly (Filed<Parsed | NoSpecialist> | SpecialistProblem)[],
+/**
+ * Sorts the parse results into specialists, problems and skipped files. If two files define the same name, the first
+ * wins.
+ */
+function groupResults(
+  results: readonly (WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem)[],
   origin: SpecialistOrigin,
 ): SpecialistFolder {
-  const specialists = new Map<string, FiledSpecialist>();
+  const specialists = new Map<string, LoadedSpecialist>();
   const problems: SpecialistProblem[] = [];
   const skipped: SpecialistProblem[] = [];
-  for (const one of read) {
-    if ('message' in one) problems.push(one);
-    else if ('skipped' in one) skipped.push({ ...one.skipped, path: one.path });
+  for (const result of results) {
+    if ('message' in result) problems.push(result);
+    else if ('skipped' in result) skipped.push({ ...result.skipped, path: result.path });
     else {
-      const twin = specialists.get(one.specialist.name);
-      if (twin === undefined) specialists.set(one.specialist.name, filed(one, origin));
+      const existing = specialists.get(result.specialist.name);
+      if (existing === undefined) specialists.set(result.specialist.name, toLoadedSpecialist(result, origin));
       else
         skipped.push({
-          path: one.path,
-          line: one.nameLine,
-          message: `left out: the name ${twin.name} is taken by ${twin.path}`,
+          path: result.path,
+          line: result.nameLine,
+          message: `left out: the name ${existing.name} is taken by ${existing.path}`,
         });
     }
   }
   return { specialists: [...specialists.values()], problems, skipped };
 }
 
-const filed = ({ specialist, path, doubts }: Filed<Parsed>, origin: SpecialistOrigin): FiledSpecialist => ({
+const toLoadedSpecialist = (
+  { specialist, path, warnings }: WithPath<ParsedSpecialist>,
+  origin: SpecialistOrigin,
+): LoadedSpecialist => ({
   ...specialist,
   origin,
   path,
-  doubts: doubts.map((doubt) => ({ ...doubt, path })),
+  warnings: warnings.map((warning) => ({ ...warning, path })),
 });
 
-const shownAs = (path: string, { root }: SpecialistSource): string => (root === null ? path : relative(root, path));
+const toDisplayPath = (path: string, { root }: SpecialistSource): string =>
+  root === null ? path : relative(root, path);
 
-/** What was looked at so far. */
-interface Walk {
-  /** Their real paths: links can lead in circles. */
+/** The state of a directory walk. */
+interface WalkState {
+  /** Real paths of the visited folders, to detect symlink cycles. */
   readonly folders: Set<string>;
   entries: number;
 }
 
-/** Collections have subfolders. Hidden files are those of editors and of git. */
-async function* filesIn(
+/**
+ * Recursively yields the paths of Markdown files, and any problems. Skips hidden files, which belong to editors and
+ * git.
+ */
+async function* walkMarkdownFiles(
   folder: string,
-  place: SpecialistSource,
-  walk: Walk,
+  source: SpecialistSource,
+  walk: WalkState,
 ): AsyncIterable<string | SpecialistProblem> {
   const entries: Dirent[] = [];
   try {
-    const real = await within(folder, place.root);
-    if (walk.folders.has(real) || walk.entries > mostEntries) return;
-    walk.folders.add(real);
-    for await (const entry of await opendir(real)) {
+    const realPath = await resolveWithin(folder, source.root);
+    if (walk.folders.has(realPath) || walk.entries > maxEntries) return;
+    walk.folders.add(realPath);
+    for await (const entry of await opendir(realPath)) {
       walk.entries += 1;
-      if (walk.entries > mostEntries) return yield tooMany(place, mostEntries);
+      if (walk.entries > maxEntries) return yield tooManyFilesProblem(source, maxEntries);
       if (!entry.name.startsWith('.')) entries.push(entry);
     }
   } catch (error) {
-    if (codeOf(error) !== 'ENOENT') yield { path: shownAs(folder, place), line: null, message: reasonOf(error) };
+    if (codeOf(error) !== 'ENOENT')
+      yield { path: toDisplayPath(folder, source), line: null, message: shortErrorMessage(error) };
     return;
   }
-  for (const entry of entries.sort((a, b) => byText(a.name, b.name))) {
+  for (const entry of entries.sort((a, b) => compareStrings(a.name, b.name))) {
     const path = join(folder, entry.name);
-    if (await isFolder(entry, path)) yield* filesIn(path, place, walk);
+    if (await isFolder(entry, path)) yield* walkMarkdownFiles(path, source, walk);
     else if (/\.(?:md|markdown)$/i.test(entry.name)) yield path;
   }
 }
@@ -129,30 +143,34 @@ async function* filesIn(
 const isFolder = async (entry: Dirent, path: string): Promise<boolean> =>
   entry.isDirectory() || (entry.isSymbolicLink() && (await stat(path).catch(() => null))?.isDirectory() === true);
 
-async function readFiled(
+async function readSpecialistFile(
   path: string,
-  place: SpecialistSource,
-): Promise<Filed<Parsed | NoSpecialist> | SpecialistProblem> {
-  const shown = shownAs(path, place);
+  source: SpecialistSource,
+): Promise<WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem> {
+  const displayPath = toDisplayPath(path, source);
   try {
-    const { text, doubt } = await readText(await within(path, place.root), { limit: largestFile });
+    const { text, warning } = await readText(await resolveWithin(path, source.root), { limit: maxSpecialistFileBytes });
     const parsed = parseSpecialist(text, basename(path, extname(path)));
-    if (doubt === null || !('specialist' in parsed)) return { ...parsed, path: shown };
-    return { ...parsed, doubts: [{ line: 1, message: doubt }, ...parsed.doubts], path: shown };
+    if (warning === null || !('specialist' in parsed)) return { ...parsed, path: displayPath };
+    return { ...parsed, warnings: [{ line: 1, message: warning }, ...parsed.warnings], path: displayPath };
   } catch (error) {
-    return { path: shown, line: error instanceof TextError ? error.line : null, message: reasonOf(error) };
+    return {
+      path: displayPath,
+      line: error instanceof TextError ? error.line : null,
+      message: shortErrorMessage(error),
+    };
   }
 }
 
-/** Resolves links. Throws if the path leads out of `root`. */
-async function within(path: string, root: string | null): Promise<string> {
-  const real = await realpath(path);
-  if (root !== null && !real.startsWith((await realpath(root)) + sep)) {
+/** Resolves symlinks. Throws if the real path is outside `root`. */
+async function resolveWithin(path: string, root: string | null): Promise<string> {
+  const realPath = await realpath(path);
+  if (root !== null && !realPath.startsWith((await realpath(root)) + sep)) {
     throw new Error('a link that leads out of the repository');
   }
-  return real;
+  return realPath;
 }
 
-/** `EACCES: permission denied`, without the path that Node adds. */
-const reasonOf = (error: unknown): string =>
+/** Returns a message such as `EACCES: permission denied`, without the path that Node appends. */
+const shortErrorMessage = (error: unknown): string =>
   oneLine(error instanceof Error ? (error.message.split(', ')[0] ?? '') : String(error), 200);

@@ -1,19 +1,22 @@
 import { type ParsedYaml, type ParseProblem, parseYaml } from '../../base/typed/yaml.ts';
 
-/** In characters. A stranger may have written it, and YAML with thousands of keys is slow to parse. */
-const longest = 16 * 1024;
+/**
+ * Maximum length of the front matter, in characters. The file is untrusted, and YAML with thousands of keys is slow to
+ * parse.
+ */
+const maxFrontMatterLength = 16 * 1024;
 
 export interface FrontMatter {
   readonly values: Readonly<Record<string, unknown>>;
-  /** The line of the file on which a field begins; null if the field is missing. */
+  /** Returns the line on which a field begins, or null if the field is missing. */
   readonly lineOf: (field: string) => number | null;
   /** The text after the front matter. */
   readonly body: string;
 }
 
 /**
- * Splits a Markdown file into the YAML between its first two `---` lines and the rest. Null if the file does not begin
- * with `---`: it is some other document.
+ * Splits a Markdown file into its YAML front matter (between the first two `---` lines) and its body. Returns null if
+ * the file does not begin with `---`.
  */
 export function readFrontMatter(file: string): FrontMatter | ParseProblem | null {
   const lines = file.split('\n');
@@ -22,50 +25,57 @@ export function readFrontMatter(file: string): FrontMatter | ParseProblem | null
   const length = lines.slice(start + 1).findIndex((line) => line.trimEnd() === '---');
   if (length < 0) return { line: start + 1, message: 'the front matter is not closed: a line --- must end it' };
   const end = start + 1 + length;
-  // YAML allows no tabs there. People see no difference.
+  // Replace tabs in the indentation: YAML forbids them, but users cannot see the difference.
   const yaml = lines.slice(start + 1, end).map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')));
-  if (yaml.join('\n').length > longest)
-    return { line: start + 1, message: `the front matter is longer than ${longest} characters` };
-  return { ...fieldsIn(yaml, start + 2), body: lines.slice(end + 1).join('\n') };
+  if (yaml.join('\n').length > maxFrontMatterLength)
+    return { line: start + 1, message: `the front matter is longer than ${maxFrontMatterLength} characters` };
+  return { ...parseFields(yaml, start + 2), body: lines.slice(end + 1).join('\n') };
 }
 
 type Fields = Omit<FrontMatter, 'body'>;
 
-function fieldsIn(yaml: readonly string[], firstLine: number): Fields {
-  const strict = mapIn(parseYaml(yaml.join('\n'), firstLine));
+/** Parses the YAML as a whole. If that fails, falls back to parsing each known field separately. */
+function parseFields(yaml: readonly string[], firstLine: number): Fields {
+  const strict = toFields(parseYaml(yaml.join('\n'), firstLine));
   if (strict !== null) return strict;
-  const parts = partsOf(yaml, firstLine).map(fieldsOfPart);
+  const parsedBlocks = splitFieldBlocks(yaml, firstLine).map(parseFieldBlock);
   return {
-    values: Object.fromEntries(parts.flatMap(({ values }) => Object.entries(values))),
-    lineOf: (field) => parts.map(({ lineOf }) => lineOf(field)).find((line) => line !== null) ?? null,
+    values: Object.fromEntries(parsedBlocks.flatMap(({ values }) => Object.entries(values))),
+    lineOf: (field) => parsedBlocks.map(({ lineOf }) => lineOf(field)).find((line) => line !== null) ?? null,
   };
 }
 
-function mapIn(parsed: ParsedYaml): Fields | null {
+function toFields(parsed: ParsedYaml): Fields | null {
   if (parsed.problems.length > 0 || Object.prototype.toString.call(parsed.value) !== '[object Object]') return null;
   return { values: parsed.value as FrontMatter['values'], lineOf: (field) => parsed.lineOf([field]) };
 }
 
-/** What Claude Code reads. Other words with a colon may belong to a description, such as `user: "Fix it"`. */
-const fields =
+/**
+ * Matches a line that starts one of Claude Code's fields. Any other `word:` may be part of a description, such as
+ * `user: "Fix it"`.
+ */
+const fieldStartPattern =
   /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
 
-interface Part {
+interface FieldBlock {
   readonly line: number;
   readonly lines: readonly string[];
 }
 
-function partsOf(yaml: readonly string[], firstLine: number): readonly Part[] {
-  const starts = yaml.flatMap((line, index) => (fields.test(line) ? [index] : []));
+function splitFieldBlocks(yaml: readonly string[], firstLine: number): readonly FieldBlock[] {
+  const starts = yaml.flatMap((line, index) => (fieldStartPattern.test(line) ? [index] : []));
   return starts.map((start, index) => ({ line: firstLine + start, lines: yaml.slice(start, starts[index + 1]) }));
 }
 
-/** Descriptions often contain colons, quotes and examples that are not valid YAML. They are taken as they are. */
-function fieldsOfPart({ line, lines }: Part): Fields {
+/**
+ * Leniently parses a single field. Descriptions often contain colons, quotes and examples that are not valid YAML, so
+ * the fallback is the raw text.
+ */
+function parseFieldBlock({ line, lines }: FieldBlock): Fields {
   const text = lines.join('\n').trimStart();
   const [, name = '', value = ''] = /^(\w+)[:：]\s*(.*)$/s.exec(text) ?? [];
-  const parsed = mapIn(parseYaml(text, line));
+  const parsed = toFields(parseYaml(text, line));
   if (parsed !== null && name !== 'description') return parsed;
-  const plain = parsed?.values[name] ?? (name === 'description' ? value : (value.split('\n', 1)[0] ?? '')).trim();
-  return { values: { [name]: plain }, lineOf: (field) => (field === name ? line : null) };
+  const fieldValue = parsed?.values[name] ?? (name === 'description' ? value : (value.split('\n', 1)[0] ?? '')).trim();
+  return { values: { [name]: fieldValue }, lineOf: (field) => (field === name ? line : null) };
 }

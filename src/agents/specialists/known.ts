@@ -1,8 +1,8 @@
 /**
  * The tools of Claude Code, including those of earlier versions. Other executors use the same names. Any other name is
- * probably a mistake, which would silently take a tool away from the agent.
+ * probably a typo, which would silently deny the agent a tool.
  */
-const tools: readonly string[] = [
+const knownTools: readonly string[] = [
   ...['Bash', 'BashOutput', 'KillBash', 'KillShell', 'PowerShell', 'Monitor', 'LSP'],
   ...['Read', 'Edit', 'MultiEdit', 'Write', 'NotebookRead', 'NotebookEdit', 'Glob', 'Grep', 'LS'],
   ...['WebFetch', 'WebSearch', 'ToolSearch', 'Skill', 'SlashCommand', 'Workflow', 'Artifact'],
@@ -12,26 +12,30 @@ const tools: readonly string[] = [
   ...['CronCreate', 'CronDelete', 'CronList', 'ScheduleWakeup', 'RemoteTrigger', 'PushNotification'],
   ...['ListMcpResourcesTool', 'ReadMcpResourceTool', 'ReadMcpResourceDirTool', 'ReportFindings'],
 ];
-const toolOf: ReadonlyMap<string, string> = new Map(tools.map((name) => [name.toLowerCase(), name]));
-
-/** The rule with the tool's name as Claude Code writes it: `bash(git log:*)` is `Bash(git log:*)`. Null if unknown. */
-export function knownTool(rule: string): string | null {
-  const [, name = '', rest = ''] = /^([^(]*)(.*)$/s.exec(rule) ?? [];
-  if (name.startsWith('mcp__')) return rule;
-  const known = toolOf.get(name.trim().toLowerCase());
-  return known === undefined ? null : `${known}${rest}`;
-}
-
-/** The model names that Claude Code accepts besides ids. `[1m]` asks for a long context. */
-const modelNames = /^(?:sonnet|opus|haiku|fable|best|opusplan|default|inherit)(?:\[1m\])?$/i;
-
-export const withKnownCase = (model: string): string => (modelNames.test(model) ? model.toLowerCase() : model);
+const toolsByLowerCaseName: ReadonlyMap<string, string> = new Map(knownTools.map((name) => [name.toLowerCase(), name]));
 
 /**
- * Why the name of a model may be a mistake; null if it is known. Providers add prefixes and suffixes to Anthropic's
- * ids.
+ * Normalizes the tool name in a rule to Claude Code's spelling: `bash(git log:*)` becomes `Bash(git log:*)`. Returns
+ * null for an unknown tool.
  */
-export function doubtAboutModel(model: string): string | null {
-  if (modelNames.test(model) || model.includes('claude-')) return null;
+export function normalizeToolRule(rule: string): string | null {
+  const [, name = '', argumentPattern = ''] = /^([^(]*)(.*)$/s.exec(rule) ?? [];
+  if (name.startsWith('mcp__')) return rule;
+  const canonicalName = toolsByLowerCaseName.get(name.trim().toLowerCase());
+  return canonicalName === undefined ? null : `${canonicalName}${argumentPattern}`;
+}
+
+/** The model aliases that Claude Code accepts besides full ids. The suffix `[1m]` requests a long context. */
+const modelAliasPattern = /^(?:sonnet|opus|haiku|fable|best|opusplan|default|inherit)(?:\[1m\])?$/i;
+
+export const normalizeModelName = (model: string): string =>
+  modelAliasPattern.test(model) ? model.toLowerCase() : model;
+
+/**
+ * Returns a warning if the model name is unknown, otherwise null. Any name that contains `claude-` passes, because
+ * providers add prefixes and suffixes to Anthropic's ids.
+ */
+export function unknownModelWarning(model: string): string | null {
+  if (modelAliasPattern.test(model) || model.includes('claude-')) return null;
   return `unknown model ${model}: expected sonnet, opus, haiku, inherit, or an id such as claude-sonnet-5-5`;
 }

@@ -1,19 +1,19 @@
 import { z } from 'zod';
 import { clip, oneLine } from '../../base/lines.ts';
-import { listIn } from '../../base/typed/list.ts';
+import { parseList } from '../../base/typed/list.ts';
 import type { ParseProblem } from '../../base/typed/yaml.ts';
 import { specialtySchema } from '../../protocol/values/schemas.ts';
 import { type FrontMatter, readFrontMatter } from './front-matter.ts';
-import { doubtAboutModel, knownTool, withKnownCase } from './known.ts';
+import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './known.ts';
 import type { Specialist } from './specialist.ts';
 
-const longestDescription = 10_000;
-const mostTools = 200;
+const maxDescriptionLength = 10_000;
+const maxTools = 200;
 
-/** Other programs for agents write tools as `{read: true}`. */
+/** Also accepts `{read: true}`, the format that other agent CLIs use for tools. */
 const toolsSchema = z.union([z.string(), z.array(z.string()), z.record(z.string(), z.boolean())]).nullish();
-/** Only names what the agent may not use, perhaps after `"*": true`. */
-const switchedOff = z.object({ '*': z.literal(true).optional() }).catchall(z.literal(false));
+/** Matches a tool map that only disables tools, optionally after `"*": true`. */
+const disabledToolsSchema = z.object({ '*': z.literal(true).optional() }).catchall(z.literal(false));
 
 /** Claude Code has more fields (color, hooks, permissionMode, …). They are allowed here, but have no effect. */
 export const fieldsSchema = z.object({
@@ -24,84 +24,96 @@ export const fieldsSchema = z.object({
   model: z.string().nullish(),
 });
 
-export interface Parsed {
+export interface ParsedSpecialist {
   readonly specialist: Specialist;
   readonly nameLine: number;
-  /** What was ignored or changed, and values that are probably a mistake. */
-  readonly doubts: readonly ParseProblem[];
+  /** Warnings about values that were ignored, changed or are probably a mistake. */
+  readonly warnings: readonly ParseProblem[];
 }
 
-/** The file defines no specialist, as a README beside the others. */
-export interface NoSpecialist {
+/** The result for a file that defines no specialist, such as a README in the same folder. */
+export interface SkippedSpecialistFile {
   readonly skipped: ParseProblem;
 }
 
-const skipped = (line: number, message: string): NoSpecialist => ({ skipped: { line, message } });
+const skipFile = (line: number, message: string): SkippedSpecialistFile => ({ skipped: { line, message } });
 
 /**
- * Parses the file of a specialist: Markdown with YAML front matter, in the format of Claude Code's subagents. What can be
- * understood is used, with a doubt that names the field. `fileName` is the name without its ending.
+ * Parses a specialist file: Markdown with YAML front matter, in the format of Claude Code's subagents. Parsing is
+ * lenient: most invalid fields only produce a warning. `fileName` is the name without its extension.
  */
-export function parseSpecialist(file: string, fileName: string): Parsed | NoSpecialist | ParseProblem {
-  const front = readFrontMatter(file);
-  if (front === null) return skipped(1, 'left out: it does not begin with --- and the name of a specialist');
-  if ('message' in front) return front;
-  const doubts: ParseProblem[] = [];
-  const lineOf = (field: string): number => front.lineOf(field) ?? 1;
-  const doubt = (field: string, message: string): void =>
-    void doubts.push({ line: lineOf(field), message: `${field}: ${message}` });
+export function parseSpecialist(
+  file: string,
+  fileName: string,
+): ParsedSpecialist | SkippedSpecialistFile | ParseProblem {
+  const frontMatter = readFrontMatter(file);
+  if (frontMatter === null) return skipFile(1, 'left out: it does not begin with --- and the name of a specialist');
+  if ('message' in frontMatter) return frontMatter;
+  const warnings: ParseProblem[] = [];
+  const lineOf = (field: string): number => frontMatter.lineOf(field) ?? 1;
+  const warn = (field: string, message: string): void =>
+    void warnings.push({ line: lineOf(field), message: `${field}: ${message}` });
 
-  for (const [key, field] of misspelled(front)) doubt(key, `has no effect: write ${field}`);
-  const name = nameIn(front, fileName, doubt);
+  for (const [key, field] of findMisspelledKeys(frontMatter)) warn(key, `has no effect: write ${field}`);
+  const name = parseName(frontMatter, fileName, warn);
   if (name === null)
-    return skipped(lineOf('name'), `name: left out, because it has no letters from a to z: ${nameExpected}`);
-  const { data: off } = switchedOff.safeParse(front.values.tools);
-  const tools = off === undefined ? toolsIn(front, 'tools', doubt) : null;
-  const denied = toolsIn(front, 'disallowedTools', doubt);
+    return skipFile(lineOf('name'), `name: left out, because it has no letters from a to z: ${nameFormatHint}`);
+  const { data: disabledTools } = disabledToolsSchema.safeParse(frontMatter.values.tools);
+  const tools = disabledTools === undefined ? parseTools(frontMatter, 'tools', warn) : null;
+  const denied = parseTools(frontMatter, 'disallowedTools', warn);
   if (tools === undefined || denied === undefined) {
     const field = tools === undefined ? 'tools' : 'disallowedTools';
     return { line: lineOf(field), message: `${field}: names expected, separated by commas or as a list: Read, Grep` };
   }
-  if (tools !== null && tools.length > 0 && tools.every((tool) => knownTool(tool) === null))
-    return skipped(lineOf('tools'), 'tools: left out, because Claude Code has none of these tools');
-  const prompt = front.body.trim();
+  if (tools !== null && tools.length > 0 && tools.every((tool) => normalizeToolRule(tool) === null))
+    return skipFile(lineOf('tools'), 'tools: left out, because Claude Code has none of these tools');
+  const prompt = frontMatter.body.trim();
   if (prompt === '')
-    doubts.push({
+    warnings.push({
       line: 1,
       message: 'there is no text below the front matter: its agents get no prompt of its own',
     });
-  const description = descriptionIn(front, prompt, doubt);
-  const disallowedTools = [...(denied ?? []), ...Object.keys(off ?? {}).flatMap((tool) => knownTool(tool) ?? [])];
-  const specialist = { name, description, prompt, model: modelIn(front, doubt), tools, disallowedTools };
-  return { specialist, nameLine: lineOf('name'), doubts };
+  const description = parseDescription(frontMatter, prompt, warn);
+  const disallowedTools = [
+    ...(denied ?? []),
+    ...Object.keys(disabledTools ?? {}).flatMap((tool) => normalizeToolRule(tool) ?? []),
+  ];
+  const specialist = { name, description, prompt, model: parseModel(frontMatter, warn), tools, disallowedTools };
+  return { specialist, nameLine: lineOf('name'), warnings };
 }
 
-/** Skills have `allowed-tools`, and other programs write `Tools`. Without a word, the agent would have all tools. */
-const misspelled = ({ values }: FrontMatter): readonly (readonly [string, string])[] =>
+/**
+ * Returns `[key, intended field]` for each misspelled key. Skills use `allowed-tools`, and other CLIs use `Tools`. If
+ * such a key were ignored silently, the agent would get all tools.
+ */
+const findMisspelledKeys = ({ values }: FrontMatter): readonly (readonly [string, string])[] =>
   Object.keys(values).flatMap((key) => {
     const letters = key.toLowerCase().replaceAll(/[^a-z]|^allowed/g, '');
-    const field = Object.keys(fieldsSchema.shape).find((one) => one.toLowerCase() === letters);
+    const field = Object.keys(fieldsSchema.shape).find((fieldName) => fieldName.toLowerCase() === letters);
     return field === undefined || field in values ? [] : [[key, field]];
   });
 
-type Doubt = (field: string, message: string) => void;
+type Warn = (field: string, message: string) => void;
 
-const nameExpected = 'names have up to 40 lower-case letters, digits and dashes';
+const nameFormatHint = 'names have up to 40 lower-case letters, digits and dashes';
 
-/** Tasks ask for specialists by their names, so a name becomes what a task can ask for. */
-function nameIn({ values }: FrontMatter, fileName: string, doubt: Doubt): string | null {
-  const given = fieldsSchema.shape.name.safeParse(values.name).data ?? '';
-  if (specialtySchema.safeParse(given).success) return given;
-  const [name = ''] = [given, fileName].map(asSpecialty).filter((one) => one !== '');
+/**
+ * Returns the specialist's name, normalized to a valid specialty because tasks request specialists by name. Falls back
+ * to the file name, then to null.
+ */
+function parseName({ values }: FrontMatter, fileName: string, warn: Warn): string | null {
+  const rawValue = fieldsSchema.shape.name.safeParse(values.name).data ?? '';
+  if (specialtySchema.safeParse(rawValue).success) return rawValue;
+  const [name = ''] = [rawValue, fileName].map(toSpecialty).filter((candidate) => candidate !== '');
   if (name === '') return null;
-  const what =
-    given === '' ? `missing, so it is called ${name} like its file` : `${oneLine(given, 100)} becomes ${name}`;
-  doubt('name', `${what}: ${nameExpected}`);
+  const explanation =
+    rawValue === '' ? `missing, so it is called ${name} like its file` : `${oneLine(rawValue, 100)} becomes ${name}`;
+  warn('name', `${explanation}: ${nameFormatHint}`);
   return name;
 }
 
 /** `Café Reviewer` → `cafe-reviewer` */
-const asSpecialty = (text: string): string =>
+const toSpecialty = (text: string): string =>
   text
     .normalize('NFKD')
     .replaceAll(/\p{M}/gu, '')
@@ -111,53 +123,67 @@ const asSpecialty = (text: string): string =>
     .slice(0, 40)
     .replace(/-$/, '');
 
-/** For people only, so any text will do. Generated files write line ends as `\n`. */
-function descriptionIn({ values }: FrontMatter, prompt: string, doubt: Doubt): string {
-  const given = fieldsSchema.shape.description.safeParse(values.description).data ?? '';
-  const text = given.replaceAll(String.raw`\n`, '\n').trim();
-  if (text !== '') return clip(text, longestDescription);
-  doubt('description', 'missing');
+/**
+ * Returns the description, which is for display only, so any text is valid. Unescapes the newlines that generated files
+ * contain.
+ */
+function parseDescription({ values }: FrontMatter, prompt: string, warn: Warn): string {
+  const rawValue = fieldsSchema.shape.description.safeParse(values.description).data ?? '';
+  const text = rawValue.replaceAll(String.raw`\n`, '\n').trim();
+  if (text !== '') return clip(text, maxDescriptionLength);
+  warn('description', 'missing');
   return oneLine(prompt.split('\n', 1)[0] ?? '', 200);
 }
 
-/** Null: no restriction. Undefined: there is one that cannot be understood, and to ignore it would allow too much. */
-function toolsIn({ values }: FrontMatter, field: 'tools' | 'disallowedTools', doubt: Doubt) {
+/**
+ * Parses a tool list. Returns null if there is no restriction. Returns undefined if the value is invalid: ignoring it
+ * would allow too many tools.
+ */
+function parseTools({ values }: FrontMatter, field: 'tools' | 'disallowedTools', warn: Warn) {
   const parsed = fieldsSchema.shape[field].safeParse(values[field]);
   if (!parsed.success) return undefined;
-  const rules = listed(parsed.data ?? '');
+  const rules = toToolRules(parsed.data ?? '');
   // Claude Code shows `All tools` for agents without this field.
-  const isAll = rules.includes('*') || /^all(?: tools)?$/i.test(rules.join(' '));
-  if (parsed.data == null || parsed.data === '' || (field === 'tools' && isAll)) return null;
-  const unknown = rules.filter((rule) => !isSafe(rule) || knownTool(rule) === null);
-  if (unknown.length > 0) {
-    const what = unknown.length === 1 ? 'unknown tool' : 'unknown tools';
-    doubt(field, `${what} ${oneLine(unknown.join(', '), 200)} ${unknown.length === 1 ? 'is' : 'are'} ignored`);
+  const allowsAllTools = rules.includes('*') || /^all(?: tools)?$/i.test(rules.join(' '));
+  if (parsed.data == null || parsed.data === '' || (field === 'tools' && allowsAllTools)) return null;
+  const unknownRules = rules.filter((rule) => !isSafeToolRule(rule) || normalizeToolRule(rule) === null);
+  if (unknownRules.length > 0) {
+    const label = unknownRules.length === 1 ? 'unknown tool' : 'unknown tools';
+    warn(
+      field,
+      `${label} ${oneLine(unknownRules.join(', '), 200)} ${unknownRules.length === 1 ? 'is' : 'are'} ignored`,
+    );
   }
-  // A newer Claude Code may have it.
-  return [...new Set(rules.filter(isSafe).map((rule) => knownTool(rule) ?? rule))].slice(0, mostTools);
+  // Keep unknown tools: a newer Claude Code may have them.
+  return [...new Set(rules.filter(isSafeToolRule).map((rule) => normalizeToolRule(rule) ?? rule))].slice(0, maxTools);
 }
 
 /**
- * `Read`, `mcp__server__*`, `Bash(npm test:*)`. Excludes anything that an executor's program could take for an option.
+ * Accepts rules such as `Read`, `mcp__server__*` and `Bash(npm test:*)`. Rejects anything that an agent CLI could parse
+ * as an option.
  */
-const isSafe = (rule: string): boolean => /^[A-Za-z][\w.:*-]{0,199}(?:\([^()\n]{0,500}\))?$/.test(rule);
+const isSafeToolRule = (rule: string): boolean => /^[A-Za-z][\w.:*-]{0,199}(?:\([^()\n]{0,500}\))?$/.test(rule);
 
-function listed(given: string | readonly string[] | Readonly<Record<string, boolean>>): readonly string[] {
-  return typeof given === 'string' ? listIn(given, { spaces: true }) : namesIn(given).flatMap((names) => listIn(names));
+function toToolRules(rawValue: string | readonly string[] | Readonly<Record<string, boolean>>): readonly string[] {
+  return typeof rawValue === 'string'
+    ? parseList(rawValue, { spaces: true })
+    : enabledNames(rawValue).flatMap((names) => parseList(names));
 }
 
-const namesIn = (given: readonly string[] | Readonly<Record<string, boolean>>): readonly string[] =>
-  Array.isArray(given) ? given : Object.entries(given).flatMap(([name, isAllowed]) => (isAllowed ? [name] : []));
+const enabledNames = (rawValue: readonly string[] | Readonly<Record<string, boolean>>): readonly string[] =>
+  Array.isArray(rawValue)
+    ? rawValue
+    : Object.entries(rawValue).flatMap(([name, isAllowed]) => (isAllowed ? [name] : []));
 
-function modelIn({ values }: FrontMatter, doubt: Doubt): string | null {
-  const given = values.model ?? '';
-  if (typeof given !== 'string' || !/^(?:[A-Za-z][\w.:@/[\]-]{0,199})?$/.test(given)) {
-    doubt('model', "not the name of a model, so the agent's default is used: sonnet, opus, haiku or inherit expected");
+function parseModel({ values }: FrontMatter, warn: Warn): string | null {
+  const rawValue = values.model ?? '';
+  if (typeof rawValue !== 'string' || !/^(?:[A-Za-z][\w.:@/[\]-]{0,199})?$/.test(rawValue)) {
+    warn('model', "not the name of a model, so the agent's default is used: sonnet, opus, haiku or inherit expected");
     return null;
   }
-  const model = withKnownCase(given);
+  const model = normalizeModelName(rawValue);
   if (model === '' || model === 'inherit') return null;
-  const mistake = doubtAboutModel(model);
-  if (mistake !== null) doubt('model', mistake);
+  const warning = unknownModelWarning(model);
+  if (warning !== null) warn('model', warning);
   return model;
 }

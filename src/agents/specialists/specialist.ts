@@ -1,61 +1,61 @@
-import { placeText } from '../../base/typed/text-file.ts';
+import { formatFileLocation } from '../../base/typed/text-file.ts';
 
 /** The prompt, model and tools for one kind of work. */
 export interface Specialist {
   readonly name: string;
   readonly description: string;
-  /** Goes before the task. May be empty. */
+  /** Placed before the task in the agent's prompt. May be empty. */
   readonly prompt: string;
   /** `sonnet`, `opus`, `haiku`, or a model's id; null for the executor's default. */
   readonly model: string | null;
-  /** Replaces a small `model` once its work has failed. Absent: the model stays. */
+  /** The model that replaces a small `model` after its work has failed. If absent, the model never changes. */
   readonly modelAfterFailure?: string | null;
   /**
-   * The only tools that the agent may use; null for all that the executor has. A list can take tools away but never add
-   * one, because it may come from a repository, and only the executor decides what an agent may do.
+   * Allowlist of tools. Null allows all of the executor's tools. The list can remove tools but never add any, because
+   * it may come from an untrusted repository.
    */
   readonly tools: readonly string[] | null;
-  /** Tools that the agent may not use, also if `tools` names them. */
+  /** Denylist of tools. Takes precedence over `tools`. */
   readonly disallowedTools: readonly string[];
 }
 
 /** Where specialists come from. If names clash, the later origin in this list wins. */
-export const Origins = ['built-in', 'home', 'repository'] as const;
-export type SpecialistOrigin = (typeof Origins)[number];
+export const SpecialistOrigins = ['built-in', 'home', 'repository'] as const;
+export type SpecialistOrigin = (typeof SpecialistOrigins)[number];
 
 /** A specialist, and the file that defines it. */
-export interface FiledSpecialist extends Specialist {
+export interface LoadedSpecialist extends Specialist {
   readonly origin: SpecialistOrigin;
-  /** Relative to the repository for the repository's own specialists, else absolute. */
+  /** Relative to the repository root for a repository's specialist, otherwise absolute. */
   readonly path: string;
-  /** Likely mistakes in the file, such as an unknown tool or model. The file is used anyway. */
-  readonly doubts: readonly SpecialistProblem[];
+  /** Warnings about likely mistakes in the file, such as an unknown tool or model. The file is still used. */
+  readonly warnings: readonly SpecialistProblem[];
 }
 
-/** What is wrong with a specialist's file. */
+/** An error or warning about a specialist file. */
 export interface SpecialistProblem {
   readonly path: string;
-  /** Counted from 1; null if the problem is not in the text. */
+  /** 1-based line number. Null if the problem concerns the whole file. */
   readonly line: number | null;
   readonly message: string;
 }
 
-/** One line, in the format of a compiler. */
-export const problemText = ({ path, line, message }: SpecialistProblem): string =>
-  `${placeText(path, line)}: ${message}`;
+/** Formats a problem as `path:line: message`. */
+export const formatSpecialistProblem = ({ path, line, message }: SpecialistProblem): string =>
+  `${formatFileLocation(path, line)}: ${message}`;
 
 export interface SpecialistFolder {
-  readonly specialists: readonly FiledSpecialist[];
-  /** Files that must be corrected. */
+  readonly specialists: readonly LoadedSpecialist[];
+  /** Errors in files that the user must fix. */
   readonly problems: readonly SpecialistProblem[];
-  /** Files that define no specialist, such as a README, and why. */
+  /** Files that define no specialist, such as a README, each with the reason. */
   readonly skipped: readonly SpecialistProblem[];
 }
 
 export const noSpecialists: SpecialistFolder = { specialists: [], problems: [], skipped: [] };
 
-/** Used if no specialist fits. */
-export const plainSpecialist: Specialist = {
+/** The fallback if no specialist matches the task. */
+export const defaultSpecialist: Specialist = {
   name: 'general',
   description: 'Works on anything',
   prompt: '',

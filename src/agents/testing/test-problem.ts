@@ -1,10 +1,15 @@
-import { problemOf, type Verdict } from '../../project/testing/verdict.ts';
-import { cannotTest, type Ending } from '../ending.ts';
+import { toTestProblem, type Verdict } from '../../project/testing/verdict.ts';
+import { type AttemptResult, cannotTestCause } from '../ending.ts';
 
-/** Adds to a result why its tests did not pass. After a missing program, this PC leaves such tasks to others. */
-export function withTestProblem(ending: Ending, verdict: Verdict): Ending {
-  const testProblem = problemOf(verdict);
-  if (ending.type !== 'done' || testProblem === null) return ending;
-  const done = { ...ending, result: { ...ending.result, testProblem } };
-  return testProblem.code === 'missing-program' ? { ...done, cannotTest: cannotTest(testProblem.subject) } : done;
+/**
+ * Adds the reason why the tests did not pass to an attempt's result. If an executable was missing, also sets
+ * `cannotTest`, so that this PC leaves such tasks to other PCs.
+ */
+export function withTestProblem(attemptResult: AttemptResult, verdict: Verdict): AttemptResult {
+  const testProblem = toTestProblem(verdict);
+  if (attemptResult.type !== 'done' || testProblem === null) return attemptResult;
+  const annotatedResult = { ...attemptResult, result: { ...attemptResult.result, testProblem } };
+  return testProblem.code === 'missing-program'
+    ? { ...annotatedResult, cannotTest: cannotTestCause(testProblem.subject) }
+    : annotatedResult;
 }

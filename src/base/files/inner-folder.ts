@@ -1,9 +1,12 @@
-/** A folder inside the repository, without `.` and double slashes. Null if it is something else. */
-export function innerFolder(text: string): string | null {
-  const parts = text.split('/').filter((part) => part !== '' && part !== '.');
-  return text.startsWith('/') || parts.includes('..') || parts.length === 0 || text.length > 500
+/**
+ * Normalizes a folder path relative to the repository root, dropping `.` and repeated slashes. Returns null if the path
+ * is empty, absolute, too long or contains `..`.
+ */
+export function parseSubfolder(text: string): string | null {
+  const segments = text.split('/').filter((part) => part !== '' && part !== '.');
+  return text.startsWith('/') || segments.includes('..') || segments.length === 0 || text.length > 500
     ? null
-    : parts.join('/');
+    : segments.join('/');
 }
 
 export const expectedFolder = 'expected a folder within the repository, such as packages/web';

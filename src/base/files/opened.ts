@@ -1,6 +1,6 @@
 /**
- * Closes what was opened, the latest first, even if closing one of them fails. Node 24 has `AsyncDisposableStack` for this,
- * Node 22 has not.
+ * Disposes of resources in reverse order, and continues if a disposal fails. A substitute for `AsyncDisposableStack`,
+ * which Node 24 has but Node 22 lacks.
  */
 export class DisposeStack implements AsyncDisposable {
   readonly #closers: (() => unknown)[] = [];
@@ -9,13 +9,13 @@ export class DisposeStack implements AsyncDisposable {
     this.#closers.push(close);
   }
 
-  adopt<T>(one: T, close: (one: T) => unknown): T {
-    this.defer(() => close(one));
-    return one;
+  adopt<T>(resource: T, close: (resource: T) => unknown): T {
+    this.defer(() => close(resource));
+    return resource;
   }
 
-  use<T extends AsyncDisposable>(one: T): T {
-    return this.adopt(one, () => one[Symbol.asyncDispose]());
+  use<T extends AsyncDisposable>(resource: T): T {
+    return this.adopt(resource, () => resource[Symbol.asyncDispose]());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -29,8 +29,11 @@ export class DisposeStack implements AsyncDisposable {
   }
 }
 
-/** What went wrong first. If closing fails too, JavaScript wraps the first error into one without a message. */
-export const firstError = (error: unknown): unknown =>
+/**
+ * Unwraps the original error. If disposal also fails, JavaScript wraps the original in a `SuppressedError` without a
+ * message.
+ */
+export const unwrapSuppressedError = (error: unknown): unknown =>
   error instanceof Error && error.name === 'SuppressedError' && 'suppressed' in error
-    ? firstError(error.suppressed)
+    ? unwrapSuppressedError(error.suppressed)
     : error;

@@ -1,32 +1,44 @@
-/** What well-known services write into their tokens and keys. So these are recognized although nobody has named them. */
-const formats: readonly RegExp[] = [
+/** Token and key formats of well-known services. These secrets are recognized without having been registered. */
+const tokenPatterns: readonly RegExp[] = [
   // GitHub
   /\b(?:gh[oprsu]_|github_pat_)\w{10,}/,
   // Anthropic, OpenAI, Stripe
   /\bsk-(?:ant|proj)-[\w-]{16,}|\b[rs]k_(?:live|test)_\w{16,}/,
-  // Others like them, npm, PyPI, Hugging Face. Names begin like this too, but have no long run: `pypi-package-template`.
+  // Other `sk-` keys, npm, PyPI, Hugging Face. Requires a long random run, to skip ordinary names such as
+  // `pypi-package-template`.
   /\b(?:sk-|npm_|pypi-|hf_)[\w-]{0,60}?(?:[A-Za-z\d]{20}|[\da-f]{8}-[\da-f]{4}-)[\w-]*/,
   // GitLab, Slack, Google, AWS
   /\b(?:glpat-|xox[abeoprs]-|AIza)[\w-]{16,}|\b(?:AKIA|ASIA)[A-Z\d]{16}\b/,
-  // A join code of a mesh
+  // A mesh join code
   /\bim\d-[\w-]{40,}/,
-  // A private key, as far as it goes, also with its line ends written as `\n`
+  // A private key, even if it is truncated or its newlines are escaped
   /-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----(?:(?:\s|\\n)*(?:Proc-Type|DEK-Info): [\w,-]+)*(?:[\w+/=\s]|\\[nr])*(?:-----END [A-Z ]*PRIVATE KEY(?: BLOCK)?-----)?/,
 ];
-/** One pass for all of them takes half the time. */
-const anyFormat = new RegExp(formats.map(({ source }) => source).join('|'), 'g');
+/** All formats in one pattern, which is twice as fast as separate passes. */
+const anyTokenPattern = new RegExp(tokenPatterns.map(({ source }) => source).join('|'), 'g');
 
-/** The login in `https://user:password@host/`. */
-const login = /:\/\/[^/@\s:"'`]*:[^/@\s"'`]+@/g;
+/** Matches the credentials in `https://user:password@host/`. */
+const urlCredentials = /:\/\/[^/@\s:"'`]*:[^/@\s"'`]+@/g;
 
-/** The same without the hosts of examples and tests, such as `postgres://app:app@localhost` or `@db:5432`. */
-const remoteLogin = new RegExp(String.raw`${login.source}(?=[\w-]+\.)(?!127\.|(?:[\w-]+\.)*example\.)`, 'g');
+/**
+ * Like `urlCredentials`, but skips hosts that are typical of examples and tests, such as `postgres://app:app@localhost`
+ * or `@db:5432`.
+ */
+const remoteUrlCredentials = new RegExp(
+  String.raw`${urlCredentials.source}(?=[\w-]+\.)(?!127\.|(?:[\w-]+\.)*example\.)`,
+  'g',
+);
 
-export const withoutFormats = (text: string, mask: string, keepsExamples = false): string =>
-  text.replaceAll(anyFormat, mask).replaceAll(keepsExamples ? remoteLogin : login, `://${mask}@`);
+export const redactTokenFormats = (text: string, mask: string, keepExamples = false): string =>
+  text
+    .replaceAll(anyTokenPattern, mask)
+    .replaceAll(keepExamples ? remoteUrlCredentials : urlCredentials, `://${mask}@`);
 
-/** The tokens in a file. Of a private key, its first line of data: source code has such headers without a key. */
-export const tokensIn = (text: string): readonly string[] =>
-  [...text.matchAll(anyFormat)].flatMap(([found]) =>
-    found.startsWith('-----') ? (/[\w+/]{40,}/.exec(found)?.[0] ?? []) : found,
+/**
+ * Returns the tokens found in a text. A private key is represented by its first line of data, because source code often
+ * contains the header without a key.
+ */
+export const findTokens = (text: string): readonly string[] =>
+  [...text.matchAll(anyTokenPattern)].flatMap(([match]) =>
+    match.startsWith('-----') ? (/[\w+/]{40,}/.exec(match)?.[0] ?? []) : match,
   );

@@ -1,99 +1,119 @@
-import { withoutFormats } from './formats.ts';
-import { type Form, Search } from './search.ts';
-import { formsOf, inBase64, partsOf, secretsInVariable, shortest } from './values.ts';
+import { redactTokenFormats } from './formats.ts';
+import { SecretMatcher, type SecretVariant } from './search.ts';
+import { base64Variants, encodingsOf, minSecretLength, secretsInVariable, splitSecret } from './values.ts';
 
-/** What people see in place of a secret. */
+/** The replacement for a redacted secret. */
 const mask = '***';
-/** Tokens are renewed every hour, and old ones have expired. A private key has about 50 lines. */
-const mostOfName = 200;
-/** In a file, a shorter part could be the fixed beginning that all tokens of a service have. */
-const leastPartInFile = 24;
+/**
+ * Maximum number of secrets kept per name. Tokens rotate hourly, so the oldest have expired. A private key needs about
+ * 50 entries, one per line.
+ */
+const maxSecretsPerName = 200;
+/**
+ * Minimum length of a partial match in a file. A shorter match could be just the prefix that all tokens of a service
+ * share.
+ */
+const minPartialLengthInFile = 24;
 
-/** Fields that programs use to find something. A mask in one of them would name another repository, branch or file. */
-const identifiers = new Set([
+/**
+ * Fields that are never redacted. They are identifiers, so a mask would make them refer to a different repository,
+ * branch or file.
+ */
+const identifierFields = new Set([
   ...['owner', 'repo', 'repository', 'fork', 'watch', 'branch', 'base', 'head', 'head_repo', 'ref'],
   ...['key', 'keys', 'labels', 'model', 'url', 'baseUrl', 'keptIn'],
 ]);
 
-/** The secrets that a process knows, each with the name of where it is from. They must not leave this PC. */
+/** A registry of secrets that must not leave this PC, each named after its source. Finds and redacts them in text. */
 export class Secrets {
-  readonly #forms = new Map<string, readonly (readonly string[])[]>();
-  readonly #known = new Set<string>();
-  #search: Search | null = null;
+  readonly #variantsByName = new Map<string, readonly (readonly string[])[]>();
+  readonly #registered = new Set<string>();
+  #matcher: SecretMatcher | null = null;
 
   get isEmpty(): boolean {
-    return this.#known.size === 0;
+    return this.#registered.size === 0;
   }
 
-  /** Remembers the variables that are secrets by the rule in docs/sandbox.md. */
-  learnVariables(env: Readonly<Record<string, string | undefined>>): void {
+  /** Registers the environment variables that count as secrets by the rule in docs/sandbox.md. */
+  registerVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const [name, value = ''] of Object.entries(env))
-      for (const secret of secretsInVariable(name, value)) this.#learn(name, secret, () => formsOf(secret));
+      for (const secret of secretsInVariable(name, value)) this.#add(name, secret, () => encodingsOf(secret));
   }
 
-  /** Remembers something that is a secret whatever it looks like. */
-  learn(name: string, secret: string | Uint8Array): void {
+  /** Registers a value as a secret, whatever it looks like. */
+  register(name: string, secret: string | Uint8Array): void {
     if (typeof secret !== 'string') {
       const hex = Buffer.from(secret).toString('hex');
-      this.#learn(name, hex, () => [...formsOf(hex), ...inBase64(secret)]);
-    } else for (const part of partsOf(secret)) this.#learn(name, part, () => formsOf(part));
+      this.#add(name, hex, () => [...encodingsOf(hex), ...base64Variants(secret)]);
+    } else for (const part of splitSecret(secret)) this.#add(name, part, () => encodingsOf(part));
   }
 
-  #learn(name: string, secret: string, forms: () => readonly string[]): void {
-    if (this.#known.has(secret)) return;
-    this.#known.add(secret);
-    this.#forms.set(name, [...(this.#forms.get(name) ?? []), forms()].slice(-mostOfName));
-    this.#search = null;
+  #add(name: string, secret: string, getVariants: () => readonly string[]): void {
+    if (this.#registered.has(secret)) return;
+    this.#registered.add(secret);
+    this.#variantsByName.set(
+      name,
+      [...(this.#variantsByName.get(name) ?? []), getVariants()].slice(-maxSecretsPerName),
+    );
+    this.#matcher = null;
   }
 
-  /** The text without known secrets. For text that programs or agents work with. */
-  hideKnown(text: string): string {
-    let shown = '';
+  /** Redacts only registered secrets. Use this for text that tools or agents process. */
+  redactRegistered(text: string): string {
+    let redacted = '';
     let from = 0;
-    for (const found of this.#all().in(text, shortest)) {
-      shown += text.slice(from, found.from) + mask;
-      from = found.to;
+    for (const match of this.#getMatcher().findAll(text, minSecretLength)) {
+      redacted += text.slice(from, match.from) + mask;
+      from = match.to;
     }
-    return from === 0 ? text : shown + text.slice(from);
+    return from === 0 ? text : redacted + text.slice(from);
   }
 
-  /** The text without known secrets, and without anything else that is clearly a token or a key. For people. */
-  hide(text: string): string {
-    return this.hideKnown(withoutFormats(text, mask));
+  /** Redacts registered secrets and anything else that is clearly a token or key. Use this for text shown to users. */
+  redact(text: string): string {
+    return this.redactRegistered(redactTokenFormats(text, mask));
   }
 
-  /** The same for what a person gives to an agent, which may need the logins in examples. */
-  hidePasted(text: string): string {
-    return this.hideKnown(withoutFormats(text, mask, true));
+  /**
+   * Like `redact`, for text that a user gives to an agent. Keeps the credentials in example URLs, which the agent may
+   * need.
+   */
+  redactUserInput(text: string): string {
+    return this.redactRegistered(redactTokenFormats(text, mask, true));
   }
 
-  /** Does the same to the texts for people in plain data. Fields that name something stay as they are. */
-  hideIn<Data>(data: Data, hide = (text: string): string => this.hide(text)): Data {
-    const hidden = (value: unknown): unknown => {
-      if (typeof value === 'string') return hide(value);
-      if (Array.isArray(value)) return value.map(hidden);
+  /** Recursively redacts the strings in plain data. Skips `identifierFields`. */
+  redactDeep<Data>(data: Data, redactText = (text: string): string => this.redact(text)): Data {
+    const redactValue = (value: unknown): unknown => {
+      if (typeof value === 'string') return redactText(value);
+      if (Array.isArray(value)) return value.map(redactValue);
       if (value === null || typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype)
         return value;
       return Object.fromEntries(
-        Object.entries(value).map(([key, one]) => [key, identifiers.has(key) ? one : hidden(one)]),
+        Object.entries(value).map(([key, fieldValue]) => [
+          key,
+          identifierFields.has(key) ? fieldValue : redactValue(fieldValue),
+        ]),
       );
     };
-    return hidden(data) as Data;
+    return redactValue(data) as Data;
   }
 
-  /** The known secrets in a piece of a file, with the text that was found. */
-  in(text: string): readonly Form[] {
-    return [...this.#all().in(text, leastPartInFile)].map(({ from, to, name }) => ({
+  /** Returns the registered secrets found in a chunk of a file, each with the matched text. */
+  findIn(text: string): readonly SecretVariant[] {
+    return [...this.#getMatcher().findAll(text, minPartialLengthInFile)].map(({ from, to, name }) => ({
       name,
       text: text.slice(from, to),
     }));
   }
 
-  #all(): Search {
-    this.#search ??= new Search([...this.#forms].flatMap(([name, all]) => all.flat().map((text) => ({ name, text }))));
-    return this.#search;
+  #getMatcher(): SecretMatcher {
+    this.#matcher ??= new SecretMatcher(
+      [...this.#variantsByName].flatMap(([name, variants]) => variants.flat().map((text) => ({ name, text }))),
+    );
+    return this.#matcher;
   }
 }
 
-/** One list for the whole process: everything that leaves it goes through here. */
+/** The process-wide registry. All text that leaves the process is redacted through it. */
 export const secrets = new Secrets();

@@ -1,2 +1,2 @@
-/** Only Linux has /proc, namespaces and cgroups. WSL 2 is Linux too. */
+/** Only Linux has /proc, namespaces and cgroups. Also true on WSL 2. */
 export const isLinux = process.platform === 'linux';

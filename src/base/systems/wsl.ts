@@ -3,7 +3,7 @@ import { run } from '../run.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-function textOf(path: string): string {
+function readFileOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
@@ -12,13 +12,13 @@ function textOf(path: string): string {
 }
 
 /**
- * Whether this is a Linux of the Windows Subsystem for Linux. A service lacks the variable. The kernel's name would not
- * do, because the containers of Docker Desktop run on the same kernel.
+ * Whether this process runs in the Windows Subsystem for Linux. Also checks the mounts, because a service has no
+ * `WSL_DISTRO_NAME`. The kernel name is not a valid test: Docker Desktop containers use the same kernel.
  */
-export const isWsl = (env: Environment = process.env, mounts = textOf('/proc/mounts')): boolean =>
+export const isWsl = (env: Environment = process.env, mounts = readFileOrEmpty('/proc/mounts')): boolean =>
   Boolean(env.WSL_DISTRO_NAME) || / \/mnt\/wsl /.test(mounts);
 
-/** The mount points of Windows' drives, as /proc/mounts lists them. */
+/** Returns the mount points of the Windows drives listed in /proc/mounts. */
 const mountedDrives = (mounts: string) =>
   mounts.split('\n').flatMap((line) => {
     const [source = '', path = '', type, options = ''] = line.split(' ');
@@ -26,10 +26,10 @@ const mountedDrives = (mounts: string) =>
     return isDrive ? [{ path: path.replaceAll('\\040', ' '), isC: /^C:(?:\\134)?$/i.test(source) }] : [];
   });
 
-/** Returns a test for paths on Windows' drives. Outside of WSL, there are none. */
-export function windowsPaths(
+/** Returns a predicate that tests whether a path is on a Windows drive. The predicate is always false outside WSL. */
+export function createWindowsPathTest(
   env: Environment = process.env,
-  mounts = textOf('/proc/mounts'),
+  mounts = readFileOrEmpty('/proc/mounts'),
 ): (path: string) => boolean {
   if (!isWsl(env, mounts)) return () => false;
   const drives = mountedDrives(mounts);
@@ -37,23 +37,29 @@ export function windowsPaths(
     /^\/mnt\/[a-z](?:\/|$)/.test(path) || drives.some((drive) => `${path}/`.startsWith(`${drive.path}/`));
 }
 
-/** Where C: is mounted; null outside of WSL. WSL's own disk is a file there, and claims 1 TB whatever is left on C:. */
-export function systemDrive(env: Environment = process.env, mounts = textOf('/proc/mounts')): string | null {
+/**
+ * Returns the mount point of C:, or null outside WSL. WSL's own disk is a file on C:, and reports 1 TB regardless of
+ * the free space there.
+ */
+export function systemDrive(env: Environment = process.env, mounts = readFileOrEmpty('/proc/mounts')): string | null {
   return isWsl(env, mounts) ? (mountedDrives(mounts).find(({ isC }) => isC)?.path ?? '/mnt/c') : null;
 }
 
-/** A WSL without `wslinfo` is older than the mirrored mode. */
+/** Whether WSL uses NAT networking. A WSL without `wslinfo` predates mirrored mode, so it does. */
 export async function isBehindWslNat(env: Environment): Promise<boolean> {
   if (!isWsl(env)) return false;
   const { failed, stdout } = await run('wslinfo', ['--networking-mode'], { env });
   return failed || stdout.trim() === 'nat';
 }
 
-export const natText =
+export const wslNatWarning =
   "WSL's NAT keeps other PCs from reaching a peer inside it: set networkingMode=mirrored in .wslconfig, or forward TCP 4001 in Windows and use `peer join --address WINDOWS-ADDRESS`, or let a PC without WSL invite; see docs/systems.md";
 
-export const keepRunningText =
+export const wslShutdownWarning =
   'WSL stops soon after its last terminal closes, and the peer with it: set instanceIdleTimeout=-1 under [general] in .wslconfig, and open WSL once after each start of Windows; see docs/systems.md';
 
-/** Opens a page in Windows' browser. Unlike `cmd.exe /c start`, it gives no character of an address a meaning. */
+/**
+ * The command that opens a URL in the Windows browser. Unlike `cmd.exe /c start`, it does not interpret special
+ * characters in the URL.
+ */
 export const windowsOpener = ['rundll32.exe', 'url.dll,FileProtocolHandler'] as const;

@@ -1,51 +1,67 @@
 import { type ParsedYaml, type ParseProblem, parseYaml } from './yaml.ts';
 
-export interface TypedJson extends Omit<ParsedYaml, 'problems'> {
-  /** The line is null if the whole text is something else. */
+export interface LenientJsonResult extends Omit<ParsedYaml, 'problems'> {
+  /** `line` is null if the text does not look like JSON at all. */
   readonly problems: readonly { readonly line: number | null; readonly message: string }[];
 }
 
-/** Strings as they are; comments, spaces copied from a web page, and quotes that word processors make. */
-const liberties = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|(?<!\S)#.*|[^\S\n\r\t ]|[“”„]/g;
+/**
+ * Matches what must be normalized: comments, non-standard spaces pasted from web pages, and smart quotes. Also matches
+ * strings, so that their content is skipped.
+ */
+const lenientSyntaxPattern = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|(?<!\S)#.*|[^\S\n\r\t ]|[“”„]/g;
 
-/** YAML has more escapes than JSON, so `"C:\agent"` would get a bell. No parser knows `\?`. */
-const strictEscape = (pair: string, sign: string): string => ('"\\/bfnrtu'.includes(sign) ? pair : `\\?${sign}`);
+/**
+ * Turns a non-JSON escape into the invalid `\?`, which forces a parse error. YAML has more escapes than JSON, so
+ * `"C:\agent"` would otherwise silently contain a bell character.
+ */
+const invalidateYamlEscape = (escapeSequence: string, character: string): string =>
+  '"\\/bfnrtu'.includes(character) ? escapeSequence : `\\?${character}`;
 
-/** Reads JSON as people type it, and finds all that is wrong. The parser takes time to load, so try `JSON.parse` first. */
-export function parseTypedJson(text: string): TypedJson {
-  const plain = text.replaceAll(liberties, (part) => {
-    if (part.startsWith("'")) return part;
-    if (part.startsWith('"')) return part.replaceAll(/\\(.)/gs, strictEscape);
-    return /^[/#\s]/.test(part) ? part.replaceAll(/[^\n]/g, ' ') : '"';
+/**
+ * Leniently parses hand-written JSON and reports every problem. The YAML parser behind it is slow to load, so try
+ * `JSON.parse` first.
+ */
+export function parseLenientJson(text: string): LenientJsonResult {
+  const normalized = text.replaceAll(lenientSyntaxPattern, (match) => {
+    if (match.startsWith("'")) return match;
+    if (match.startsWith('"')) return match.replaceAll(/\\(.)/gs, invalidateYamlEscape);
+    return /^[/#\s]/.test(match) ? match.replaceAll(/[^\n]/g, ' ') : '"';
   });
-  if (!/^\s*[{[]/.test(plain)) {
+  if (!/^\s*[{[]/.test(normalized)) {
     const message = text.trim() === '' ? 'the file is empty' : 'it must begin with {';
-    return { value: undefined, lineOf: () => null, readTo: 0, problems: [{ line: null, message }] };
+    return { value: undefined, lineOf: () => null, firstUnreliableLine: 0, problems: [{ line: null, message }] };
   }
-  const { lines, forgotten } = completed(plain.split('\n'));
+  const { lines, forgotten: lineEndProblems } = repairLineEnds(normalized.split('\n'));
   const parsed = parseYaml(lines.join('\n'));
-  const known = new Set(forgotten.map(({ line }) => line));
-  return { ...parsed, problems: [...forgotten, ...parsed.problems.filter(({ line }) => !known.has(line))] };
+  const reportedLines = new Set(lineEndProblems.map(({ line }) => line));
+  return {
+    ...parsed,
+    problems: [...lineEndProblems, ...parsed.problems.filter(({ line }) => !reportedLines.has(line))],
+  };
 }
 
-const string = /"(?:\\.|[^"\\])*"|'[^']*'/g;
-const key = /^\s*(?:"[^"]*"|'[^']*'|\w+)\s*:/;
+const stringPattern = /"(?:\\.|[^"\\])*"|'[^']*'/g;
+const keyPattern = /^\s*(?:"[^"]*"|'[^']*'|\w+)\s*:/;
 
-/** Adds what people forget at the end of a line. Otherwise, the parser would miss it some lines later. */
-function completed(given: readonly string[]) {
-  const forgotten: ParseProblem[] = [];
-  const lines = [...given];
-  let next = '';
-  for (const [index, line] of [...given.entries()].reverse()) {
-    const hasOpenQuote = line.replaceAll(string, '').includes('"');
-    const hasNoComma = /["'\w\]}]\s*$/.test(line) && key.test(next);
+/**
+ * Adds and reports missing quotes and commas at line ends. The parser would otherwise report these errors several lines
+ * too late.
+ */
+function repairLineEnds(originalLines: readonly string[]) {
+  const lineEndProblems: ParseProblem[] = [];
+  const lines = [...originalLines];
+  let nextLine = '';
+  for (const [index, line] of [...originalLines.entries()].reverse()) {
+    const hasOpenQuote = line.replaceAll(stringPattern, '').includes('"');
+    const hasNoComma = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextLine);
     const message = hasOpenQuote ? 'the closing " is missing' : 'a comma is missing at the end of the line';
     if (hasOpenQuote || hasNoComma) {
-      forgotten.unshift({ line: index + 1, message });
-      const begun = line.trimEnd().replace(/,$/, '');
-      lines[index] = `${begun}${hasOpenQuote ? '"' : ''}${key.test(next) ? ',' : ''}`;
+      lineEndProblems.unshift({ line: index + 1, message });
+      const lineWithoutComma = line.trimEnd().replace(/,$/, '');
+      lines[index] = `${lineWithoutComma}${hasOpenQuote ? '"' : ''}${keyPattern.test(nextLine) ? ',' : ''}`;
     }
-    if (line.trim() !== '') next = line;
+    if (line.trim() !== '') nextLine = line;
   }
-  return { lines, forgotten };
+  return { lines, forgotten: lineEndProblems };
 }

@@ -1,20 +1,20 @@
-/** Commas of all keyboards, semicolons and line ends. */
+/** Commas (ASCII, CJK and Arabic), semicolons and newlines. */
 const separators = String.raw`,;\n\uFF0C\u3001\uFF1B\u060C`;
-const byComma = new RegExp(String.raw`(?:[^${separators}(]|\([^)]*\)?)+`, 'g');
-const bySpace = new RegExp(String.raw`(?:[^\s${separators}(]|\([^)]*\)?)+`, 'g');
+const itemPattern = new RegExp(String.raw`(?:[^${separators}(]|\([^)]*\)?)+`, 'g');
+const spaceSeparatedItemPattern = new RegExp(String.raw`(?:[^\s${separators}(]|\([^)]*\)?)+`, 'g');
 
-/** Quotes, and what chat programs and web pages put between words without showing it. */
-const around = /^["'`“”„‘’«»\u200B-\u200F\u2060]+|["'`“”„‘’«»\u200B-\u200F\u2060]+$/g;
+/** Matches surrounding quotes, and the invisible characters that chat apps and web pages insert. */
+const paddingPattern = /^["'`“”„‘’«»\u200B-\u200F\u2060]+|["'`“”„‘’«»\u200B-\u200F\u2060]+$/g;
 
 /**
- * The items of a list as people type it: `backend, testing`, `"bug"; "ui"`, `["a", "b"]`, one a line. A comma within
- * parentheses belongs to its item. With `spaces`, spaces separate items too, because none of them can contain one.
+ * Parses a hand-typed list: `backend, testing`, `"bug"; "ui"`, `["a", "b"]`, or one item per line. A comma inside
+ * parentheses is part of its item. Set `spaces` to also split on spaces, if items cannot contain any.
  */
-export function listIn(text: string, { spaces = false }: { readonly spaces?: boolean } = {}): readonly string[] {
-  // `[::1]:4001` begins with an address.
+export function parseList(text: string, { spaces = false }: { readonly spaces?: boolean } = {}): readonly string[] {
+  // Strip enclosing brackets, unless they belong to an IPv6 address such as `[::1]:4001`.
   const inner = text.trim().replace(/^\[(?![\da-f]*:[\da-f]*:)(.*?)\]?$/is, '$1');
-  const items = (inner.match(spaces ? bySpace : byComma) ?? []).map((item) =>
-    item.trim().replaceAll(around, '').trim(),
+  const items = (inner.match(spaces ? spaceSeparatedItemPattern : itemPattern) ?? []).map((item) =>
+    item.trim().replaceAll(paddingPattern, '').trim(),
   );
   return [...new Set(items.filter((item) => item !== ''))];
 }

@@ -1,84 +1,98 @@
-/** What a person refers to by a number, a name or an address: a repository on GitHub, and perhaps something in it. */
+/** A parsed reference to a GitHub repository, or to an issue, pull request or folder in it. */
 export interface Reference {
-  /** In lower case, with its port; null if the text names none. */
+  /** Lower case, including the port. Null if the text has no host. */
   readonly host: string | null;
   readonly owner: string | null;
   readonly name: string | null;
-  /** Of an issue or pull request; null if it is the repository that is meant. */
+  /** The issue or pull request number. Null for a reference to the repository itself. */
   readonly number: number | null;
   readonly isPull: boolean;
-  /** The branch, and below it the folder, that the page shows. Branches can contain slashes too. */
+  /** The `<branch>/<folder>` of a tree or blob URL. Not split, because branch names can contain slashes. */
   readonly tree: string | null;
 }
 
-/** In characters. A longer text is not a reference, and searching them for brackets would take long. */
-const longest = 2_000;
+/** Longer text is never a reference, and matching the link patterns against it would be slow. */
+const maxReferenceLength = 2_000;
 
 /**
- * Removes what comes along when people copy: quotes, brackets, the full stop of a sentence, invisible characters, and
- * the text of a Markdown or Slack link.
+ * Strips copy-and-paste artifacts: quotes, brackets, trailing punctuation, invisible characters, and the label of a
+ * Markdown or Slack link.
  */
-export function copied(text: string): string {
-  if (text.length > longest) return text;
-  const said = text
+export function cleanPastedText(text: string): string {
+  if (text.length > maxReferenceLength) return text;
+  const normalized = text
     .normalize('NFKC')
     .replaceAll(/\p{Default_Ignorable_Code_Point}/gu, '')
     .trim();
-  const link = /^\[.*\]\(\s*<?([^\s<>()]+)[^()]*\)/s.exec(said) ?? /^<([^\s<>|]+)(?:\|[^<>]*)?>/.exec(said);
-  return (link?.[1] ?? said).replace(/^[<([{"'`“”„‘’«»]+/, '').replace(/[>)\]}"'`“”„‘’«».,;:!?…]+$/, '');
+  const link = /^\[.*\]\(\s*<?([^\s<>()]+)[^()]*\)/s.exec(normalized) ?? /^<([^\s<>|]+)(?:\|[^<>]*)?>/.exec(normalized);
+  return (link?.[1] ?? normalized).replace(/^[<([{"'`“”„‘’«»]+/, '').replace(/[>)\]}"'`“”„‘’«».,;:!?…]+$/, '');
 }
 
-const short = /^(?:(?:(?:github:)?(?<owner>[\w-]+)\/)?(?<name>[\w.-]+) ?#|#|GH-)?(?<number>\d{1,9})$/i;
+const shorthandPattern = /^(?:(?:(?:github:)?(?<owner>[\w-]+)\/)?(?<name>[\w.-]+) ?#|#|GH-)?(?<number>\d{1,9})$/i;
 
 /**
- * Reads `7`, `#7`, `GH-7`, `widgets#7`, `acme/widgets#7`, a task's key, and the addresses of a repository, its pages, its
- * API and its clones. Null for anything else.
+ * Parses `7`, `#7`, `GH-7`, `widgets#7`, `acme/widgets#7`, a task key, or a repository's web, API or clone URL. Returns
+ * null for anything else.
  */
-export function referenceIn(text: string): Reference | null {
-  if (text.length > longest) return null;
-  const said = copied(text);
-  const found = short.exec(said)?.groups;
-  if (found === undefined) return atAddress(said);
-  const { owner = null, name = null, number } = found;
-  return Number(number) === 0 ? null : { ...nothing, owner, name, number: Number(number) };
+export function parseReference(text: string): Reference | null {
+  if (text.length > maxReferenceLength) return null;
+  const input = cleanPastedText(text);
+  const groups = shorthandPattern.exec(input)?.groups;
+  if (groups === undefined) return parseReferenceUrl(input);
+  const { owner = null, name = null, number } = groups;
+  return Number(number) === 0 ? null : { ...emptyReference, owner, name, number: Number(number) };
 }
 
-const nothing = { host: null, owner: null, name: null, number: null, isPull: false, tree: null };
+const emptyReference = { host: null, owner: null, name: null, number: null, isPull: false, tree: null };
 
 /** `git@host:path` → `ssh://git@host/path`, `host.name/path` → `https://host.name/path` */
-function withProtocol(said: string): string | null {
-  if (/^(?:https?|ssh|git):\/\//i.test(said)) return said;
-  const [, login, path] = /^([\w.-]+@\w[\w.-]*):(?!\/)(\S+)$/.exec(said) ?? [];
+function withProtocol(input: string): string | null {
+  if (/^(?:https?|ssh|git):\/\//i.test(input)) return input;
+  const [, login, path] = /^([\w.-]+@\w[\w.-]*):(?!\/)(\S+)$/.exec(input) ?? [];
   if (login !== undefined) return `ssh://${login}/${path}`;
-  return /^(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?\/[^/\s]+\/\S+$/.test(said) ? `https://${said}` : null;
+  return /^(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?\/[^/\s]+\/\S+$/.test(input) ? `https://${input}` : null;
 }
 
-const page =
+const pagePathPattern =
   /^\/(?<owner>[\w-]+)\/(?<name>[\w.-]+?)(?:\.git)?(?:\/(?<kind>issues?|pulls?|tree|blob)\/(?<rest>.+))?(?:\/.*)?$/;
 
-function atAddress(said: string): Reference | null {
-  const address = withProtocol(said);
-  // `acme/widgets/issues/7` is the end of an address.
-  const isPartial = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pull)\/\d/.test(said);
-  const full = isPartial ? `https://host/${said}` : address;
-  if (full === null || !URL.canParse(full)) return null;
-  const { protocol, hostname, host, pathname, searchParams } = new URL(full);
-  const { owner = null, name = null, kind = '', rest = '' } = page.exec(withoutApi(pathname))?.groups ?? {};
-  // ssh uses another port of the same server.
+function parseReferenceUrl(input: string): Reference | null {
+  const address = withProtocol(input);
+  // Also accept a URL without its host, such as `acme/widgets/issues/7`.
+  const isPartial = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pull)\/\d/.test(input);
+  const fullUrl = isPartial ? `https://host/${input}` : address;
+  if (fullUrl === null || !URL.canParse(fullUrl)) return null;
+  const { protocol, hostname, host, pathname, searchParams } = new URL(fullUrl);
+  const {
+    owner = null,
+    name = null,
+    kind = '',
+    rest = '',
+  } = pagePathPattern.exec(stripApiPrefix(pathname))?.groups ?? {};
+  // Drop the port of an ssh or git URL: it differs from the server's web port.
   const server = protocol.startsWith('http') ? host : hostname;
-  const where = { ...nothing, host: isPartial ? null : server.toLowerCase() };
-  // Lists and project boards open an issue beside the others: `?issue=acme%7Cwidgets%7C22`. It covers the page's own.
+  const hostReference = { ...emptyReference, host: isPartial ? null : server.toLowerCase() };
+  // Issue lists and project boards open an issue in a side panel: `?issue=acme%7Cwidgets%7C22`. That issue takes
+  // precedence over the page behind it.
   const panel = /^([\w-]+)\|([\w.-]+)\|([1-9]\d{0,8})$/.exec(searchParams.get('issue') ?? '');
-  if (panel !== null) return { ...where, owner: panel[1] ?? null, name: panel[2] ?? null, number: Number(panel[3]) };
+  if (panel !== null)
+    return { ...hostReference, owner: panel[1] ?? null, name: panel[2] ?? null, number: Number(panel[3]) };
   if (owner === null) return null;
   const isPull = kind.startsWith('pull');
   const [number = null] = /^[1-9]\d{0,8}(?=\/|$)/.exec(isPull || kind.startsWith('issue') ? rest : '') ?? [];
-  return { ...where, owner, name, number: number === null ? null : Number(number), isPull, tree: treeOf(kind, rest) };
+  return {
+    ...hostReference,
+    owner,
+    name,
+    number: number === null ? null : Number(number),
+    isPull,
+    tree: treeOf(kind, rest),
+  };
 }
 
-const withoutApi = (pathname: string): string => pathname.replace(/^(?:\/api\/v3)?\/repos(?=\/[^/]+\/)/, '');
+const stripApiPrefix = (pathname: string): string => pathname.replace(/^(?:\/api\/v3)?\/repos(?=\/[^/]+\/)/, '');
 
-/** A file is shown below its folder. */
+/** Returns the `<branch>/<folder>` of a tree or blob URL. For a file, that is its parent folder. */
 function treeOf(kind: string, rest: string): string | null {
   const path = kind === 'blob' ? rest.replace(/\/[^/]*$/, '') : rest;
   if ((kind !== 'tree' && kind !== 'blob') || /%(?![\da-f]{2})/i.test(path)) return null;

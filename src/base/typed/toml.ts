@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 
-/** The settings in a TOML file: none if it is missing, and null if it is not TOML. */
+/** Reads a TOML file. Returns `{}` if the file cannot be read, and null if it is not valid TOML. */
 export async function readToml(file: string): Promise<unknown> {
   const text = await readFile(file, 'utf8').catch(() => null);
   if (text === null) return {};

@@ -1,9 +1,9 @@
 import { isCollection, isNode, isPair, isScalar, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
 
-/** Enough aliases for people, too few to expand into millions of values. */
-const aliasCount = 20;
+/** Enough aliases for hand-written files, but too few for a "billion laughs" expansion. */
+const maxAliasCount = 20;
 
-/** What is wrong, and on which line, counted from 1. */
+/** A parse error and its 1-based line number. */
 export interface ParseProblem {
   readonly line: number;
   readonly message: string;
@@ -11,101 +11,112 @@ export interface ParseProblem {
 
 export interface ParsedYaml {
   readonly value: unknown;
-  /** The line of the key or item at this path; null if there is none. */
+  /** Returns the line of the key or item at `path`, or of its nearest existing ancestor. Null if there is none. */
   readonly lineOf: (path: readonly PropertyKey[]) => number | null;
   readonly problems: readonly ParseProblem[];
-  /** From this line on, the value may be wrong because of a problem. */
-  readonly readTo: number;
+  /** The line of the first fatal error, or infinity. From this line on, `value` is unreliable. */
+  readonly firstUnreliableLine: number;
 }
 
-/** Parses YAML, and so JSON with the liberties that people take. `firstLine` is the line of the file where it begins. */
+/** Parses YAML, which also covers lenient JSON. `firstLine` is the line of the file on which the YAML begins. */
 export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
   const counter = new LineCounter();
   const lineAt = (offset: number): number => counter.linePos(offset).line + firstLine - 1;
-  // The parser's own check for repeated keys compares each key with all others.
+  // Disable the parser's duplicate key check, which takes quadratic time. `findInvalidKeys` replaces it.
   const options = { lineCounter: counter, prettyErrors: false, logLevel: 'error', uniqueKeys: false } as const;
   const document = parseDocument(yaml, options);
   const errors = document.errors.toSorted((a, b) => a.pos[0] - b.pos[0]);
-  // After any other error, the parser may take everything for something else.
-  const lost = errors.find(({ code }) => code !== 'BAD_DQ_ESCAPE');
-  const readTo = lost === undefined ? Number.POSITIVE_INFINITY : lineAt(lost.pos[0]);
+  // Only a bad escape is recoverable. After any other error, the parser may misread the rest of the file.
+  const fatalError = errors.find(({ code }) => code !== 'BAD_DQ_ESCAPE');
+  const firstUnreliableLine = fatalError === undefined ? Number.POSITIVE_INFINITY : lineAt(fatalError.pos[0]);
   const problems = [
     ...errors
-      .filter(({ pos }) => lost === undefined || pos[0] <= lost.pos[0])
-      .map((error) => ({ line: lineAt(error.pos[0]), message: causeOf(error, yaml) })),
-    ...wrongKeys(document)
+      .filter(({ pos }) => fatalError === undefined || pos[0] <= fatalError.pos[0])
+      .map((error) => ({ line: lineAt(error.pos[0]), message: describeYamlError(error, yaml) })),
+    ...findInvalidKeys(document)
       .map(({ offset, message }) => ({ line: lineAt(offset), message }))
-      .filter(({ line }) => line < readTo),
+      .filter(({ line }) => line < firstUnreliableLine),
   ];
-  const offsetOf = finderIn(document);
+  const offsetOf = createOffsetFinder(document);
   const lineOf = (path: readonly PropertyKey[]): number | null => {
     const offset = offsetOf(path);
     return offset === null ? null : lineAt(offset);
   };
   try {
-    return { value: document.toJS({ maxAliasCount: aliasCount }), lineOf, problems, readTo };
+    return { value: document.toJS({ maxAliasCount: maxAliasCount }), lineOf, problems, firstUnreliableLine };
   } catch (thrown) {
-    const isUnknown = thrown instanceof ReferenceError && /unresolved/i.test(thrown.message);
-    const message = isUnknown ? 'a value that begins with * needs quotes' : 'its aliases stand for too much';
-    return { value: undefined, lineOf, problems: [...problems, { line: firstLine, message }], readTo: firstLine };
+    const isUnresolvedAlias = thrown instanceof ReferenceError && /unresolved/i.test(thrown.message);
+    const message = isUnresolvedAlias ? 'a value that begins with * needs quotes' : 'its aliases stand for too much';
+    return {
+      value: undefined,
+      lineOf,
+      problems: [...problems, { line: firstLine, message }],
+      firstUnreliableLine: firstLine,
+    };
   }
 }
 
-/** Keys that a map names again, and those in JSON without a value: `{"usd": 5,50}` would be 5, and a key `50`. */
-function wrongKeys(document: ReturnType<typeof parseDocument>) {
-  const found: { readonly offset: number; readonly message: string }[] = [];
+/** Finds duplicate keys, and JSON keys without a value: `{"usd": 5,50}` would otherwise parse as 5 plus a key `50`. */
+function findInvalidKeys(document: ReturnType<typeof parseDocument>) {
+  const problems: { readonly offset: number; readonly message: string }[] = [];
   const isJson = isCollection(document.contents) && document.contents.flow === true;
   visit(document, {
     Map: (_, { items }) => {
       const keys = new Set<string>();
       for (const { key, value } of items) {
-        const name = nameOf(key);
+        const name = keyName(key);
         const offset = isNode(key) ? (key.range?.[0] ?? 0) : 0;
-        if (keys.has(name) && isScalar(key)) found.push({ offset, message: 'the same name is there twice' });
-        else if (isJson && value === null) found.push({ offset, message: 'a name has no colon and no value' });
+        if (keys.has(name) && isScalar(key)) problems.push({ offset, message: 'the same name is there twice' });
+        else if (isJson && value === null) problems.push({ offset, message: 'a name has no colon and no value' });
         keys.add(name);
       }
     },
   });
-  return found;
+  return problems;
 }
 
-/** Where each key or item of a collection is, and what it contains. */
-type Places = ReadonlyMap<PropertyKey, { readonly offset: number | null; readonly inside: unknown }>;
+/** The source offset and the value node of each key or item in a collection. */
+type ChildIndex = ReadonlyMap<PropertyKey, { readonly offset: number | null; readonly inside: unknown }>;
 
-function placesIn(node: unknown): Places {
+function indexChildren(node: unknown): ChildIndex {
   const items = isCollection(node) ? node.items : [];
   return new Map(
     items.map((item, index) => {
-      const [name, at, inside] = isPair(item) ? [nameOf(item.key), item.key, item.value] : [index, item, item];
-      return [name, { offset: isNode(at) ? (at.range?.[0] ?? null) : null, inside }];
+      const [name, positionNode, inside] = isPair(item)
+        ? [keyName(item.key), item.key, item.value]
+        : [index, item, item];
+      return [name, { offset: isNode(positionNode) ? (positionNode.range?.[0] ?? null) : null, inside }];
     }),
   );
 }
 
-const nameOf = (key: unknown): string => (isScalar(key) ? String(key.value) : '');
+const keyName = (key: unknown): string => (isScalar(key) ? String(key.value) : '');
 
-/** Finds the key or item at a path, or the last one on the way that is there. */
-function finderIn(document: ReturnType<typeof parseDocument>): (path: readonly PropertyKey[]) => number | null {
-  // A file with thousands of settings can have thousands of mistakes.
-  const known = new Map<unknown, Places>();
+/**
+ * Returns a function that finds the source offset of the key or item at a path, or of its nearest existing ancestor.
+ */
+function createOffsetFinder(
+  document: ReturnType<typeof parseDocument>,
+): (path: readonly PropertyKey[]) => number | null {
+  // Cache the index of each node: a file with thousands of settings can cause thousands of lookups.
+  const cache = new Map<unknown, ChildIndex>();
   return (path) => {
     let node: unknown = document.contents;
     let offset: number | null = null;
     for (const key of path) {
-      const places = known.get(node) ?? placesIn(node);
-      known.set(node, places);
-      const found = places.get(key);
-      if (found === undefined) return offset;
-      offset = found.offset ?? offset;
-      node = found.inside;
+      const children = cache.get(node) ?? indexChildren(node);
+      cache.set(node, children);
+      const child = children.get(key);
+      if (child === undefined) return offset;
+      offset = child.offset ?? offset;
+      node = child.inside;
     }
     return offset;
   };
 }
 
-/** Never quotes the file, because it may contain a key. */
-function causeOf({ code, message, pos: [offset] }: YAMLError, yaml: string): string {
+/** Returns a user-facing message for a parser error. Never quotes the file, which may contain a secret. */
+function describeYamlError({ code, message, pos: [offset] }: YAMLError, yaml: string): string {
   if (/call stack/.test(message)) return 'nested too deeply';
   switch (code) {
     case 'BAD_DQ_ESCAPE':
@@ -114,7 +125,7 @@ function causeOf({ code, message, pos: [offset] }: YAMLError, yaml: string): str
       return 'a tab begins the line: use spaces';
     case 'MISSING_CHAR':
     case 'BAD_INDENT':
-      return missingIn(message);
+      return describeMissingCharacter(message);
     case 'BLOCK_IN_FLOW':
     case 'MULTILINE_IMPLICIT_KEY':
       return 'a comma, a colon or quotes are missing';
@@ -124,13 +135,13 @@ function causeOf({ code, message, pos: [offset] }: YAMLError, yaml: string): str
     case 'BAD_SCALAR_START':
       return `a value that begins with ${yaml[offset] ?? 'this'} needs quotes`;
     default: {
-      const [mark] = /^[{}[\],:;`]/.exec(yaml.slice(offset)) ?? [];
-      return mark === undefined ? 'something is missing or too much' : `unexpected ${mark}`;
+      const [punctuation] = /^[{}[\],:;`]/.exec(yaml.slice(offset)) ?? [];
+      return punctuation === undefined ? 'something is missing or too much' : `unexpected ${punctuation}`;
     }
   }
 }
 
-function missingIn(message: string): string {
+function describeMissingCharacter(message: string): string {
   const [, character = ''] = /(?:end with a|closing) ([}\]"'])/.exec(message) ?? [];
   return character === '' ? 'a comma or a colon is missing' : `the closing ${character} is missing`;
 }

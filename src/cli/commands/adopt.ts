@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
-import { printable } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { stallText } from '../../facts/cause-text.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { hasLostMajority, isEnded } from '../../facts/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
-import { taskHere } from '../github/task-here.ts';
+import { resolveTaskArgument } from '../github/task-here.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
-import { taskArgument, taskHandle } from '../values.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
 
 interface Flags {
   readonly yes?: boolean;
@@ -20,43 +20,46 @@ export function addAdopt(program: Command, context: Context): void {
   program
     .command('adopt')
     .description('continue a task after most of the PCs that store it are gone for good')
-    .argument('<id>', taskArgument, taskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskHandle)
     .option('--yes', 'do not ask')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer adopt 3f9a\n  peer adopt 3f9a --yes')
     .action(async (id: string, flags: Flags) => {
       const client = clientOf(context);
-      const task = await client.task(await taskHere(context, client, id));
-      const short = task.id.slice(0, 8);
-      if (isEnded(task)) throw hasEnded(short);
-      const question = warning(task);
-      if (question === null) throw hasQuorum(short);
+      const task = await client.task(await resolveTaskArgument(context, client, id));
+      const shortId = task.id.slice(0, 8);
+      if (isEnded(task)) throw alreadyEndedError(shortId);
+      const question = adoptionWarning(task);
+      if (question === null) throw hasQuorumError(shortId);
       if (flags.yes !== true) await confirm(context, question);
       const reply = await withProgress(context, 'waiting for the PCs that store the task', client.adopt(task.id));
       switch (reply.type) {
         case 'adopted': {
           const { id, title, cancelPending } = task;
-          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancel' : ''}: see \`peer task ${short}\``;
+          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancel' : ''}: see \`peer task ${shortId}\``;
           return print<'adopt'>(context, flags.json, { id, title, result: 'adopted', givenUp: reply.givenUp }, text);
         }
         case 'refused':
-          throw new CliError(ExitCodes.failed, `${short} could not be adopted: ${reply.reason}`);
+          throw new CliError(ExitCodes.failed, `${shortId} could not be adopted: ${reply.reason}`);
         case 'has-quorum':
-          throw hasQuorum(short);
+          throw hasQuorumError(shortId);
         case 'ended':
         case 'unknown-task':
-          throw hasEnded(short);
+          throw alreadyEndedError(shortId);
       }
     });
 }
 
-/** What the person must confirm before the task is adopted. Null if most PCs that store it are still reachable. */
-function warning(task: TaskJson): string | null {
+/**
+ * Returns the warning that the user must confirm before adopting the task. Null if a majority of its electors is still
+ * reachable.
+ */
+function adoptionWarning(task: TaskJson): string | null {
   if (!hasLostMajority(task)) return null;
   const { electors, cancelPending } = task;
-  const gone = electors.filter(({ reachable }) => !reachable);
-  const stall = { type: 'unreachable', unreachable: gone.length, electors: electors.length } as const;
-  const names = gone.map(({ name }) => printable(name)).join(', ');
+  const unreachableElectors = electors.filter(({ reachable }) => !reachable);
+  const stall = { type: 'unreachable', unreachable: unreachableElectors.length, electors: electors.length } as const;
+  const names = unreachableElectors.map(({ name }) => sanitizeLine(name)).join(', ');
   return (
     `${stallText(stall, null)}, and will no longer do so: ${names}.\n` +
     'If they are still running, both sides may work on the task until they reconnect, but only one pull request results.' +
@@ -71,10 +74,10 @@ async function confirm(context: Context, question: string): Promise<void> {
   if (!/^y(es)?$/i.test(answer.trim())) throw new CliError(ExitCodes.failed, 'nothing was changed');
 }
 
-const hasEnded = (short: string): CliError =>
-  new CliError(ExitCodes.failed, `${short} has ended already: see \`peer task ${short}\``);
-const hasQuorum = (short: string): CliError =>
+const alreadyEndedError = (shortId: string): CliError =>
+  new CliError(ExitCodes.failed, `${shortId} has ended already: see \`peer task ${shortId}\``);
+const hasQuorumError = (shortId: string): CliError =>
   new CliError(
     ExitCodes.failed,
-    `${short} does not need to be adopted: most of the PCs that store it are reachable, and it continues by itself`,
+    `${shortId} does not need to be adopted: most of the PCs that store it are reachable, and it continues by itself`,
   );

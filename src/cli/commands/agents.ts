@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { AgentsFlags } from '../agents.ts';
 import type { Context } from '../context.ts';
 
-const details = `
+const helpText = `
 A task goes to the specialist for the first specialty that it needs, or to
 \`general\` if there is none. If names clash, the repository's file wins over
 yours, and yours over the built-in one. A peer reads your files when it starts.
@@ -21,7 +21,7 @@ export function addAgents(program: Command, context: Context): void {
     .description('list the specialists and where they come from')
     .option('--repo <path>', 'include the specialists of this checkout (default: the current one)')
     .option('--json', 'as JSON')
-    .addHelpText('after', details)
+    .addHelpText('after', helpText)
     .action(async (flags: AgentsFlags) => {
       const { showAgents } = await import('../agents.ts');
       await showAgents(context, flags);

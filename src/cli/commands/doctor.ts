@@ -5,7 +5,7 @@ import type { StartFlags } from '../../daemon/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
-import { table } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
 import { withLastOptions } from '../start/last-options.ts';
 
 export function addDoctor(program: Command, context: Context): void {
@@ -19,26 +19,26 @@ export function addDoctor(program: Command, context: Context): void {
       '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n\nThe exit code is 1 if a check is BAD, else 0.',
     )
     .action(async ({ json, repo }: { readonly json?: boolean; readonly repo?: string }) => {
-      const { checks, settings, advice } = await examined(context, repo);
-      const isFine = checks.every(({ state }) => state !== 'bad');
-      const rows = checks.map(({ state, name, detail }) => [marks[state], name, detail]);
-      const fit = { columns: context.columns, overflow: 'wrap' } as const;
-      // The table fits already.
+      const { checks, settings, advice } = await runChecks(context, repo);
+      const isHealthy = checks.every(({ state }) => state !== 'bad');
+      const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
+      const layout = { columns: context.columns, overflow: 'wrap' } as const;
+      // Pass `columns: null` to skip wrapping: the table already fits the terminal.
       print<'doctor'>(
         { ...context, columns: null },
         json,
-        { ok: isFine, checks, ...(settings && { settings }) },
-        table(['', 'CHECK', 'FOUND'], rows, fit) + advice,
+        { ok: isHealthy, checks, ...(settings && { settings }) },
+        formatTable(['', 'CHECK', 'FOUND'], rows, layout) + advice,
       );
-      if (!isFine) context.exit(ExitCodes.failed);
+      if (!isHealthy) context.exit(ExitCodes.failed);
     });
 }
 
-async function examined(context: Context, repo: string | undefined) {
+async function runChecks(context: Context, repo: string | undefined) {
   const flags = await flagsOfNextStart(context);
   if (repo === undefined) {
-    const { examine } = await import('../doctor.ts');
-    const checks = await withProgress(context, 'checking', examine(context, clientOf(context), flags));
+    const { runDoctorChecks } = await import('../doctor.ts');
+    const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
     return { checks, settings: null, advice: '' };
   }
   const { rehearseRepository } = await import('../rehearsal/rehearse.ts');
@@ -47,7 +47,7 @@ async function examined(context: Context, repo: string | undefined) {
   return { checks, settings, advice: lines && `\n\nTo fix this, add to ${config}, then restart the peer:${lines}` };
 }
 
-/** A start without options uses those of the last one. */
+/** Returns the flags that a plain `peer start` would use, which are the saved options of the last start. */
 async function flagsOfNextStart(context: Context): Promise<StartFlags> {
   const { locateHome } = await import('../../peer/home/home.ts');
   const { addStart } = await import('./start.ts');
@@ -55,8 +55,8 @@ async function flagsOfNextStart(context: Context): Promise<StartFlags> {
   addStart(program, context);
   const [start = program] = program.commands;
   const home = locateHome(context.env);
-  // What is wrong with these files is among the checks.
+  // Fall back to the defaults if the saved options are invalid. A check reports that problem.
   return withLastOptions(home, start, []).catch(() => withLastOptions(home, start, [['--defaults']]));
 }
 
-const marks: Readonly<Record<Check['state'], string>> = { good: 'ok', warning: '!', bad: 'BAD' };
+const stateLabels: Readonly<Record<Check['state'], string>> = { good: 'ok', warning: '!', bad: 'BAD' };

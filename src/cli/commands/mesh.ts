@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
-import { localTime, nameText } from '../../base/console-text.ts';
+import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import { isBehindWslNat, natText } from '../../base/systems/wsl.ts';
-import { textFrom } from '../../base/typed/text-file.ts';
+import { isBehindWslNat, wslNatWarning } from '../../base/systems/wsl.ts';
+import { readTextStream } from '../../base/typed/text-file.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import { openHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isFromOlderPeer } from '../members/ask-members.ts';
 import { print } from '../output/print.ts';
-import type { Printed } from '../output/printed.ts';
-import { displayName } from '../values.ts';
+import type { JsonOutput } from '../output/printed.ts';
+import { parseDisplayName } from '../values.ts';
 
 const updatesNote =
   'members of the mesh can update the program on this PC; to refuse that, set "takeUpdates": false in config.json';
@@ -18,7 +18,7 @@ export function addInit(program: Command, context: Context): void {
   program
     .command('init')
     .description('make a new mesh with this PC as its first member')
-    .option('--name <name>', "the mesh's display name (default: this PC's name)", displayName)
+    .option('--name <name>', "the mesh's display name (default: this PC's name)", parseDisplayName)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer init\n  peer init --name home')
     .action(async ({ name, json }: { readonly name?: string; readonly json?: boolean }) => {
@@ -27,7 +27,7 @@ export function addInit(program: Command, context: Context): void {
       const home = await openHome(context.env);
       const { peer } = await loadIdentity(home);
       const mesh = await initMesh(home, { name });
-      const text = `made the mesh ${nameText(mesh.name)}; \`peer invite\` prints the code for your other PCs`;
+      const text = `made the mesh ${sanitizeName(mesh.name)}; \`peer invite\` prints the code for your other PCs`;
       print<'init'>(context, json, { mesh: mesh.name, peer }, text);
       if (json !== true) context.err(updatesNote);
     });
@@ -57,39 +57,42 @@ A code with the key works until you remove a PC from the mesh. Without a running
 peer, a program (--json, or a pipe) gets such a code too.`,
     )
     .action(async ({ withKey = false, addresses = false, json }: InviteFlags) => {
-      const found = withKey ? null : await invitation(context);
-      if (found === null && !withKey && json !== true && context.isTerminal) {
+      const singleUseInvite = withKey ? null : await requestInvitation(context);
+      if (singleUseInvite === null && !withKey && json !== true && context.isTerminal) {
         const fix =
           'run `peer start` and wait until it is ready, or print the lasting key with `peer invite --with-key`';
         throw new CliError(ExitCodes.noPeer, `only a running peer can make a code that works once: ${fix}`);
       }
-      const { mesh, code, until } = found ?? (await codeWithKey(context, addresses));
-      if (json === true) return context.show(JSON.stringify({ mesh, code, until } satisfies Printed['invite']));
+      const { mesh, code, until } = singleUseInvite ?? (await createCodeWithKey(context, addresses));
+      if (json === true) return context.show(JSON.stringify({ mesh, code, until } satisfies JsonOutput['invite']));
       context.show(code);
-      const limits =
+      const validityText =
         until === null
-          ? `Keep the code secret: it lets any PC into the mesh, at any time.${withKey ? '' : onceText}`
-          : `It works once, until ${localTime(until)}.`;
-      context.err(`run on the other PC: peer join CODE. ${limits}`);
-      if (await isBehindWslNat(context.env)) context.err(natText);
+          ? `Keep the code secret: it lets any PC into the mesh, at any time.${withKey ? '' : singleUseHint}`
+          : `It works once, until ${formatLocalTime(until)}.`;
+      context.err(`run on the other PC: peer join CODE. ${validityText}`);
+      if (await isBehindWslNat(context.env)) context.err(wslNatWarning);
     });
 }
 
-const onceText = ' While a peer runs here, `peer invite` prints one that works only once.';
+const singleUseHint = ' While a peer runs here, `peer invite` prints one that works only once.';
 
-/** Null if no peer runs here, or one of a version without invitations. */
-async function invitation(context: Context): Promise<Printed['invite'] | null> {
+/**
+ * Asks the local peer for a single-use invitation. Returns null if no peer is running, or if it is too old to support
+ * invitations.
+ */
+async function requestInvitation(context: Context): Promise<JsonOutput['invite'] | null> {
   const client = clientOf(context);
-  if (!(await client.isThere())) return null;
+  if (!(await client.isPeerRunning())) return null;
   const { invitationSchema, invitationsPath } = await import('../../daemon/mesh/routes.ts');
-  return client.ask(invitationsPath, invitationSchema, { method: 'POST' }).catch((error) => {
+  return client.requestJson(invitationsPath, invitationSchema, { method: 'POST' }).catch((error) => {
     if (isFromOlderPeer(error)) return null;
     throw error;
   });
 }
 
-async function codeWithKey(context: Context, withAddresses: boolean): Promise<Printed['invite']> {
-  const { inviteCode } = await import('../../peer/home/join-code.ts');
+async function createCodeWithKey(context: Context, withAddresses: boolean): Promise<JsonOutput['invite']> {
+  const { encodeKeyJoinCode } = await import('../../peer/home/join-code.ts');
   const { loadMesh } = await import('../../peer/home/mesh.ts');
   const mesh = await loadMesh(await openHome(context.env), context.env);
   if (mesh === null) {
@@ -100,7 +103,7 @@ async function codeWithKey(context: Context, withAddresses: boolean): Promise<Pr
       'since a PC was removed, this mesh takes only PCs that are invited one by one: run `peer start`, then `peer invite`',
     );
   }
-  const code = inviteCode(mesh, withAddresses ? await addressesHere(clientOf(context)) : undefined);
+  const code = encodeKeyJoinCode(mesh, withAddresses ? await localPeerAddresses(clientOf(context)) : undefined);
   return { mesh: mesh.name, code, until: null };
 }
 
@@ -127,36 +130,36 @@ Examples:
 Other users of this PC can see the arguments of a running command. To hide the
 code from them, leave it out, and paste it when asked.`,
     )
-    .action(async (given: string | undefined, { address, json }: JoinFlags) => {
+    .action(async (codeArgument: string | undefined, { address, json }: JoinFlags) => {
       const { join } = await import('../../peer/join.ts');
-      const { defaultName, keptName } = await import('../../peer/home/name.ts');
-      const code = given ?? (await askForCode(context));
+      const { defaultName, readSavedName } = await import('../../peer/home/name.ts');
+      const code = codeArgument ?? (await askForCode(context));
       const home = await openHome(context.env);
-      const { mesh, already } = await join(home, code, (await keptName(home)) ?? defaultName(), address);
-      const name = nameText(mesh.name);
-      const joined = `joined the mesh ${name}; start the peer with \`peer start\``;
-      const text = already ? `this PC is already in the mesh ${name}` : joined;
+      const { mesh, already } = await join(home, code, (await readSavedName(home)) ?? defaultName(), address);
+      const name = sanitizeName(mesh.name);
+      const joinedText = `joined the mesh ${name}; start the peer with \`peer start\``;
+      const text = already ? `this PC is already in the mesh ${name}` : joinedText;
       print<'join'>(context, json, { mesh: mesh.name, already }, text);
       if (json !== true && !already) context.err(updatesNote);
     });
 }
 
-/** In bytes. A code with the most addresses is a tenth of it. */
-const longestCode = 64 * 1024;
+/** Maximum size of a join code on stdin. The longest real code is about a tenth of this. */
+const maxCodeBytes = 64 * 1024;
 
 async function askForCode({ ask, input }: Context): Promise<string> {
-  const code = ask === null ? (await textFrom(input(), longestCode)).text : await ask('join code: ');
+  const code = ask === null ? (await readTextStream(input(), maxCodeBytes)).text : await ask('join code: ');
   if (code.trim() === '') {
     throw usageError('the join code is missing: run `peer invite` on a PC of the mesh, and copy what it prints');
   }
   return code.trim();
 }
 
-async function addressesHere(client: ControlClient): Promise<readonly string[]> {
+async function localPeerAddresses(client: ControlClient): Promise<readonly string[]> {
   try {
     const { addresses } = await client.peers();
-    const outside = addresses.filter((address) => !/^\/ip(4\/127\.|6\/::1\/)/.test(address));
-    return outside.length > 0 ? outside : addresses;
+    const nonLoopback = addresses.filter((address) => !/^\/ip(4\/127\.|6\/::1\/)/.test(address));
+    return nonLoopback.length > 0 ? nonLoopback : addresses;
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'no-peer') throw error;
     throw new CliError(ExitCodes.noPeer, '--addresses needs a running peer: start it with `peer start`');

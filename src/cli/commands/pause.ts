@@ -1,25 +1,25 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { localTime } from '../../base/console-text.ts';
+import { formatLocalTime } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { leftText } from '../../facts/task-text.ts';
+import { remainingTasksText } from '../../facts/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { isAlive } from '../start/alive.ts';
-import { duration } from '../values.ts';
+import { parseDurationOption } from '../values.ts';
 
 export function addPause(program: Command, context: Context): void {
   program
     .command('pause')
     .description('take no new tasks on this PC until `peer resume`; running attempts continue')
-    .option('--for <duration>', 'resume by itself after this time, such as 2h', duration)
+    .option('--for <duration>', 'resume by itself after this time, such as 2h', parseDurationOption)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer pause\n  peer pause --for 2h')
     .action(async ({ json, for: forMs }: { readonly json?: boolean; readonly for?: number }) => {
-      const { until } = await clientOf(context).takeWork('pause', forMs);
-      const end = until === undefined ? '`peer resume`' : localTime(until);
-      print<'pause'>(context, json, { paused: true, until }, `paused: this PC takes no new tasks until ${end}`);
+      const { until } = await clientOf(context).pauseOrResume('pause', forMs);
+      const untilText = until === undefined ? '`peer resume`' : formatLocalTime(until);
+      print<'pause'>(context, json, { paused: true, until }, `paused: this PC takes no new tasks until ${untilText}`);
       if (forMs !== undefined && until === undefined)
         context.err('note: the running peer is an older version, which ignores --for: run `peer restart`');
     });
@@ -32,16 +32,16 @@ export function addResume(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer resume')
     .action(async ({ json }: { readonly json?: boolean }) => {
-      await clientOf(context).takeWork('resume');
+      await clientOf(context).pauseOrResume('resume');
       print<'resume'>(context, json, { paused: false }, 'resumed: this PC takes tasks again');
     });
 }
 
-/** A peer ends within 10 s after a request to stop. */
-const patienceMs = 12_000;
-/** How long the process may still run after its socket has closed. */
-const exitMs = 1_000;
-const lookEveryMs = 50;
+/** A peer exits within 10 s of a stop request, so this leaves a 2 s margin. */
+const stopTimeoutMs = 12_000;
+/** How long to wait for the process to exit after its socket has closed. */
+const exitTimeoutMs = 1_000;
+const pollIntervalMs = 50;
 
 export function addStop(program: Command, context: Context): void {
   program
@@ -51,18 +51,18 @@ export function addStop(program: Command, context: Context): void {
     .addHelpText('after', '\nExample:\n  peer stop')
     .action(async ({ json }: { readonly json?: boolean }) => {
       const client = clientOf(context);
-      // A peer of another version can be stopped too.
-      const left = await client.status().then(leftText, () => null);
+      // Ignore status errors, so that a peer of another version can still be stopped.
+      const remainingWorkNote = await client.status().then(remainingTasksText, () => null);
       const { pid } = await client.stop();
-      const stopped = waitUntil(async () => !(await client.isThere()), patienceMs);
+      const stopped = waitUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
       if (!(await withProgress(context, 'handing over the work of this PC', stopped))) {
-        const message = `the peer (process ${pid}) has not stopped after ${patienceMs / 1_000} s: end it with \`kill ${pid}\``;
+        const message = `the peer (process ${pid}) has not stopped after ${stopTimeoutMs / 1_000} s: end it with \`kill ${pid}\``;
         throw new CliError(ExitCodes.failed, message);
       }
-      // This wait has a limit, because a zombie process stays in the process table.
-      await waitUntil(async () => !isAlive(pid), exitMs);
+      // Bound this wait: a zombie process stays in the process table.
+      await waitUntil(async () => !isAlive(pid), exitTimeoutMs);
       print<'stop'>(context, json, { stopped: true, pid }, 'stopped');
-      if (left !== null) context.err(left);
+      if (remainingWorkNote !== null) context.err(remainingWorkNote);
     });
 }
 
@@ -91,11 +91,11 @@ others: peer stop; peer start --background --capacity 2`,
     });
 }
 
-async function waitUntil(condition: () => Promise<boolean>, limitMs: number): Promise<boolean> {
-  const end = performance.now() + limitMs;
+async function waitUntil(condition: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
   while (!(await condition())) {
-    if (performance.now() > end) return false;
-    await delay(lookEveryMs);
+    if (performance.now() > deadline) return false;
+    await delay(pollIntervalMs);
   }
   return true;
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
-import { isWsl, keepRunningText } from '../../base/systems/wsl.ts';
+import { isWsl, wslShutdownWarning } from '../../base/systems/wsl.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
@@ -37,8 +37,8 @@ export function addService(program: Command, context: Context): void {
       const { uninstallService } = await import('../service/install.ts');
       const home = locateHome(context.env);
       const removed = await withProgress(context, 'handing over the work of this PC', uninstallService(context, home));
-      const what = removed ? 'removed the service' : 'no peer runs as a service here';
-      const text = `${what}; ${home.folder} stays, with the identity, the mesh and the settings of this PC`;
+      const outcome = removed ? 'removed the service' : 'no peer runs as a service here';
+      const text = `${outcome}; ${home.folder} stays, with the identity, the mesh and the settings of this PC`;
       print<'service uninstall'>(context, json, { removed, stateFolder: home.folder }, text);
     });
   service
@@ -47,10 +47,11 @@ export function addService(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer service restart')
     .action(async (flags: Flags) => {
-      const { restartService, serviceOf } = await import('../service/install.ts');
-      const found = await serviceOf(locateHome(context.env), context.env);
-      if (found === null) throw usageError('no peer runs as a service here: install it with `peer service install`');
-      await withProgress(context, 'starting the service again', restartService(context, found));
+      const { restartService, findInstalledService } = await import('../service/install.ts');
+      const installedService = await findInstalledService(locateHome(context.env), context.env);
+      if (installedService === null)
+        throw usageError('no peer runs as a service here: install it with `peer service install`');
+      await withProgress(context, 'starting the service again', restartService(context, installedService));
       await showStatus(context, flags);
     });
   service
@@ -62,12 +63,12 @@ export function addService(program: Command, context: Context): void {
 }
 
 async function showStatus(context: Context, { json }: Flags): Promise<void> {
-  const { serviceManager } = await import('../service/manager.ts');
+  const { detectServiceManager } = await import('../service/manager.ts');
   const { describeService, serviceStatus } = await import('../service/status.ts');
-  const manager = await serviceManager(context.env);
+  const manager = await detectServiceManager(context.env);
   const status = await serviceStatus(context, manager);
   context.out(json === true ? JSON.stringify(status) : describeService(status, manager));
-  if (status.installed && isWsl(context.env)) context.err(keepRunningText);
+  if (status.installed && isWsl(context.env)) context.err(wslShutdownWarning);
   if (!status.running) context.exit(ExitCodes.noPeer);
 }
 

@@ -3,19 +3,19 @@ import { usageError } from '../../base/exit.ts';
 import type { StartFlags } from '../../daemon/start-options.ts';
 import { LogFormats, SandboxModes } from '../../peer/home/choices.ts';
 import { type Context, clientOf } from '../context.ts';
-import { typedOptions, withLastOptions } from '../start/last-options.ts';
+import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
 import {
-  capacity,
-  choice,
-  displayName,
-  duration,
-  executorList,
-  executorsText,
-  httpEndpoint,
-  money,
-  specialties,
-  textUpTo,
-  wordList,
+  createChoiceParser,
+  createTextParser,
+  executorsHelp,
+  parseCapacity,
+  parseDisplayName,
+  parseDurationOption,
+  parseExecutorList,
+  parseHttpEndpoint,
+  parseSpecialties,
+  parseUsdOption,
+  parseWordList,
 } from '../values.ts';
 
 interface Flags extends StartFlags {
@@ -27,38 +27,59 @@ export function addStart(program: Command, context: Context): void {
     .command('start')
     .description('run a peer, with the options of its last start and those given now')
     .option('--background', 'run it without this terminal, and return when it is ready')
-    .option('--name <name>', "display name (default: this PC's name)", displayName)
-    .option('--specialties <list>', 'what this PC is best at, such as backend,testing (default: general)', specialties)
-    .option('--capacity <n>', 'how many tasks to run at the same time (default: 1)', capacity)
-    .option('--executor <which>', executorsText, executorList)
+    .option('--name <name>', "display name (default: this PC's name)", parseDisplayName)
+    .option(
+      '--specialties <list>',
+      'what this PC is best at, such as backend,testing (default: general)',
+      parseSpecialties,
+    )
+    .option('--capacity <n>', 'how many tasks to run at the same time (default: 1)', parseCapacity)
+    .option('--executor <which>', executorsHelp, parseExecutorList)
     .option(
       '--command <cmd>',
       'the command line that runs your agent, instead of one that is found here',
-      textUpTo(10_000),
+      createTextParser(10_000),
     )
-    .option('--daily-budget-usd <amount>', 'what agents may cost on this PC per UTC day (default: no limit)', money)
-    .option('--checkpoint-every <duration>', 'how often to save unfinished work (default: 60s)', duration)
+    .option(
+      '--daily-budget-usd <amount>',
+      'what agents may cost on this PC per UTC day (default: no limit)',
+      parseUsdOption,
+    )
+    .option('--checkpoint-every <duration>', 'how often to save unfinished work (default: 60s)', parseDurationOption)
     .option(
       '--sandbox <mode>',
       'confine agents: auto (if possible), require (or do not start) or off (default: auto)',
-      choice(SandboxModes),
+      createChoiceParser(SandboxModes),
     )
     .option(
       '--listen <address>',
       'where to listen; may be repeated (default: TCP port 4001, or the next free one)',
-      wordList,
+      parseWordList,
     )
-    .option('--peer <address>', 'a peer that mDNS does not find, such as 192.168.1.10:4001; may be repeated', wordList)
+    .option(
+      '--peer <address>',
+      'a peer that mDNS does not find, such as 192.168.1.10:4001; may be repeated',
+      parseWordList,
+    )
     .option('--no-mdns', 'do not announce this peer or look for others by mDNS')
     .option('--no-keep-awake', 'let this PC go to sleep while an agent runs')
     .option('--no-notify', 'send no notifications, neither on the desktop nor by "notify" in config.json')
-    .option('--http <address>', 'serve the HTTP API there, such as 127.0.0.1:8080 or 8080 (default: off)', httpEndpoint)
+    .option(
+      '--http <address>',
+      'serve the HTTP API there, such as 127.0.0.1:8080 or 8080 (default: off)',
+      parseHttpEndpoint,
+    )
     .option(
       '--webhook <address>',
       "listen for GitHub's webhooks there, at /webhook/github (default: off)",
-      httpEndpoint,
+      parseHttpEndpoint,
     )
-    .option('--log-format <format>', 'format of the log on stderr: text or json', choice(LogFormats), 'text')
+    .option(
+      '--log-format <format>',
+      'format of the log on stderr: text or json',
+      createChoiceParser(LogFormats),
+      'text',
+    )
     .option('--defaults', 'forget the options of earlier starts')
     .option('--check', 'check the options, say which agent would run, and end')
     .addHelpText(
@@ -85,19 +106,20 @@ config.json only, limits all peers together; it takes effect some seconds late.`
     .action(async ({ background }: Flags) => {
       if (background === true) {
         const { startInBackground } = await import('../start/background.ts');
-        return startInBackground(context, typed.filter(([flag]) => flag !== '--background').flat());
+        return startInBackground(context, explicitOptions.filter(([flag]) => flag !== '--background').flat());
       }
       const { openHome } = await import('../../peer/home/home.ts');
       const home = await openHome(context.env);
-      const flags = await withLastOptions(home, start, typed);
-      // If it has the --http port, that port would seem to be the problem. A suspended one is noticed later, by its lock.
+      const flags = await withLastOptions(home, start, explicitOptions);
+      // Check for a running peer first: if it holds the --http port, the error would misleadingly blame the port. A
+      // suspended peer is detected later, by its lock.
       const client = clientOf(context);
-      if (flags.check !== true && (await client.isThere(2_000).catch(() => false))) {
+      if (flags.check !== true && (await client.isPeerRunning(2_000).catch(() => false))) {
         const fix = 'end it with `peer stop`, or set another PEER_HOME';
         throw usageError(`another peer is running with the state folder ${home.folder}: ${fix}`);
       }
       const { keepRunning } = await import('../start/keep-running.ts');
       await keepRunning(context, flags);
     });
-  const typed = typedOptions(start);
+  const explicitOptions = collectRawOptions(start);
 }

@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
-import { nameText } from '../../base/console-text.ts';
+import { sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { isLoopback } from '../../peer/home/address.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { describeStatus } from '../output/describe-status.ts';
 import { print } from '../output/print.ts';
-import type { Printed } from '../output/printed.ts';
+import type { JsonOutput } from '../output/printed.ts';
 
 export function addStatus(program: Command, context: Context): void {
   program
@@ -24,7 +24,7 @@ export function addStatus(program: Command, context: Context): void {
       if (link === true) return await showLink(context, json);
       await using connection = await connectToMesh(context, { needsTasks: true });
       const status = await connection.client.status();
-      if (json !== true && isScreen(context)) {
+      if (json !== true && supportsLiveScreen(context)) {
         const { showScreen } = await import('../screen/screen.ts');
         return await showScreen(connection, status, context);
       }
@@ -40,21 +40,24 @@ interface Flags {
 
 async function showLink(context: Context, json?: boolean): Promise<void> {
   const { url } = await clientOf(context).pageLink();
-  context.show(json === true ? JSON.stringify({ url } satisfies Printed['status --link']) : url);
-  const reach = isLoopback(new URL(url).hostname)
+  context.show(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
+  const accessNote = isLoopback(new URL(url).hostname)
     ? 'Only this PC can open it: to use a phone, start the peer with --http 0.0.0.0:8080.'
     : 'Anyone on the way can read the page, because it has no TLS.';
-  context.err(`This link opens the page on one device, within 10 minutes. ${reach}`);
+  context.err(`This link opens the page on one device, within 10 minutes. ${accessNote}`);
 }
 
-/** For scripts and containers. @throws ControlError `no-peer`, even if the peers of other PCs could be reached. */
+/**
+ * Health check of the local peer, for scripts and containers.
+ * @throws ControlError `no-peer`, even if peers on other PCs are reachable.
+ */
 async function checkPeer(context: Context, json?: boolean): Promise<void> {
   const { name, problems } = await clientOf(context).peers();
   const lockedOut = problems.find(({ type }) => type === 'locked-out');
   if (lockedOut !== undefined) throw new CliError(ExitCodes.failed, lockedOut.text);
-  print<'status --check'>(context, json, { running: true, name }, `${nameText(name)} is running`);
+  print<'status --check'>(context, json, { running: true, name }, `${sanitizeName(name)} is running`);
 }
 
-/** Whether to show the live screen: only to a person, at a terminal that can move its cursor. */
-const isScreen = ({ env, isTerminal, ask }: Context): boolean =>
+/** Whether to show the live screen, which needs an interactive terminal with cursor control. */
+const supportsLiveScreen = ({ env, isTerminal, ask }: Context): boolean =>
   isTerminal && ask !== null && (env.TERM ?? 'dumb') !== 'dumb';

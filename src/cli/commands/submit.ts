@@ -2,51 +2,55 @@ import type { Command } from 'commander';
 import { Priorities } from '../../protocol/values/names.ts';
 import type { Context } from '../context.ts';
 import {
-  choice,
-  duration,
-  folderWithin,
-  listed,
-  modelName,
-  money,
-  repeated,
-  specialties,
-  textUpTo,
+  collectRepeated,
+  createChoiceParser,
+  createTextParser,
+  normalizeSubfolder,
+  parseCommaList,
+  parseDurationOption,
+  parseModelName,
+  parseSpecialties,
+  parseUsdOption,
 } from '../values.ts';
 import type { SubmitFlags } from '../wanted.ts';
 
-/** The arguments and options that `submit` and `run` share. */
-export const taskOptions = (command: Command): Command =>
+/** Adds the arguments and options that `submit` and `run` share. */
+export const addTaskOptions = (command: Command): Command =>
   command
     .argument('[issues...]', 'GitHub issues: 7, acme/widgets#7 or a URL; each becomes a task')
-    .option('--issue <n|url>', 'same as the argument; may be repeated', repeated)
-    .option('--prompt <text>', 'what to do, or - for standard input; may be repeated', repeated)
-    .option('--file <path>', 'a text file with the prompt, or -; may be repeated', repeated)
+    .option('--issue <n|url>', 'same as the argument; may be repeated', collectRepeated)
+    .option('--prompt <text>', 'what to do, or - for standard input; may be repeated', collectRepeated)
+    .option('--file <path>', 'a text file with the prompt, or -; may be repeated', collectRepeated)
     .option('--repo <repository>', "owner/name, a URL or a path (default: the current clone's origin)")
-    .option('--priority <which>', Priorities.join(', '), choice(Priorities), 'normal')
-    .option('--base <branch>', "the branch to start from (default: the repository's default branch)", textUpTo(250))
+    .option('--priority <which>', Priorities.join(', '), createChoiceParser(Priorities), 'normal')
+    .option(
+      '--base <branch>',
+      "the branch to start from (default: the repository's default branch)",
+      createTextParser(250),
+    )
     .option(
       '--verify <cmd>',
       "command that tests the result, which is a draft if it fails (default: the repository's tests)",
-      textUpTo(2_000),
+      createTextParser(2_000),
     )
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--all-comments', 'let the agent read comments by people without write access, too')
-    .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', listed)
-    .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', folderWithin)
+    .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)
+    .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', normalizeSubfolder)
     .option(
       '--model <name>',
       "the agent's model, such as opus (default: chosen by the PC that does the work)",
-      modelName,
+      parseModelName,
     )
-    .option('--budget-usd <amount>', 'what all attempts together may cost before the task fails', money)
-    .option('--timeout <duration>', 'how long an attempt may take (default: 60m)', duration)
+    .option('--budget-usd <amount>', 'what all attempts together may cost before the task fails', parseUsdOption)
+    .option('--timeout <duration>', 'how long an attempt may take (default: 60m)', parseDurationOption)
     .option('--again', 'submit an issue again whose task has ended, or a closed issue');
 
 export function addSubmit(program: Command, context: Context): void {
-  taskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
+  addTaskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
-    .option('--requires <list>', 'only PCs with all these specialties may work on it', specialties)
+    .option('--requires <list>', 'only PCs with all these specialties may work on it', parseSpecialties)
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON; with --follow, one event a line and the task last')
     .addHelpText(
@@ -72,14 +76,20 @@ GITHUB_TOKEN or GH_TOKEN when it starts, or \`gh auth login\`.`,
     )
     .action(async (issues: readonly string[], flags: SubmitFlags) => {
       const { submit } = await import('../submit.ts');
-      await submit(context, withArguments(issues, flags));
+      await submit(context, mergeIssueArguments(issues, flags));
     });
 }
 
-/** Treats the argument `-` as `--prompt -`. */
-export function withArguments(issues: readonly string[], flags: SubmitFlags): SubmitFlags {
+/**
+ * Merges the positional arguments into the flags. `-` becomes `--prompt -`, and any other argument becomes `--issue`.
+ */
+export function mergeIssueArguments(issues: readonly string[], flags: SubmitFlags): SubmitFlags {
   const { issue = [], prompt = [] } = flags;
-  const named = [...issue, ...issues.filter((one) => one !== '-')];
-  const piped = [...prompt, ...issues.filter((one) => one === '-')];
-  return { ...flags, ...(named.length > 0 && { issue: named }), ...(piped.length > 0 && { prompt: piped }) };
+  const allIssues = [...issue, ...issues.filter((argument) => argument !== '-')];
+  const allPrompts = [...prompt, ...issues.filter((argument) => argument === '-')];
+  return {
+    ...flags,
+    ...(allIssues.length > 0 && { issue: allIssues }),
+    ...(allPrompts.length > 0 && { prompt: allPrompts }),
+  };
 }

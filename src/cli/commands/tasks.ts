@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { latestPageOf, namesOf } from '../../facts/task-text.ts';
+import { createNameLookup, latestWebUrlOf } from '../../facts/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { taskHere } from '../github/task-here.ts';
+import { resolveTaskArgument } from '../github/task-here.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
-import type { Printed } from '../output/printed.ts';
-import { taskArgument, taskHandle } from '../values.ts';
+import type { JsonOutput } from '../output/printed.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
 
 export function addTasks(program: Command, context: Context): void {
   program
@@ -20,7 +20,7 @@ export function addTasks(program: Command, context: Context): void {
       context.out(
         json === true
           ? JSON.stringify(status.tasks)
-          : describeTasks(status.tasks, namesOf(status), Date.now(), context.columns),
+          : describeTasks(status.tasks, createNameLookup(status), Date.now(), context.columns),
       );
     });
 }
@@ -29,18 +29,21 @@ export function addTask(program: Command, context: Context): void {
   program
     .command('task')
     .description('show one task: what happened, and what you can do')
-    .argument('<id>', taskArgument, taskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskHandle)
     .option('--verbose', 'also its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const { client } = connection;
-      const [task, peers] = await Promise.all([client.task(await taskHere(context, client, id)), client.peers()]);
+      const [task, peers] = await Promise.all([
+        client.task(await resolveTaskArgument(context, client, id)),
+        client.peers(),
+      ]);
       if (json === true) return context.out(JSON.stringify(task));
-      const others = task.result?.pullRequest == null ? [] : await client.tasks();
+      const allTasks = task.result?.pullRequest == null ? [] : await client.tasks();
       const { describeTask } = await import('../output/describe-task.ts');
-      context.out(describeTask(task, namesOf(peers), context.columns, others, verbose));
+      context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose));
     });
 }
 
@@ -48,20 +51,23 @@ export function addOpen(program: Command, context: Context): void {
   program
     .command('open')
     .description("open a task's pull request in the browser, or its issue if it has none yet")
-    .argument('<id>', taskArgument, taskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskHandle)
     .option('--print', 'print the address instead')
     .option('--json', 'print the address as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')
     .action(async (id: string, { print, json }: { print?: boolean; json?: boolean }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const { client } = connection;
-      const task = await client.task(await taskHere(context, client, id));
-      const url = latestPageOf(task, await client.tasks());
+      const task = await client.task(await resolveTaskArgument(context, client, id));
+      const url = latestWebUrlOf(task, await client.tasks());
       if (url === null) {
-        const short = task.id.slice(0, 8);
-        throw new CliError(ExitCodes.failed, `${short} has no pull request and no issue: see \`peer task ${short}\``);
+        const shortId = task.id.slice(0, 8);
+        throw new CliError(
+          ExitCodes.failed,
+          `${shortId} has no pull request and no issue: see \`peer task ${shortId}\``,
+        );
       }
-      if (json === true) return context.out(JSON.stringify({ id: task.id, url } satisfies Printed['open']));
+      if (json === true) return context.out(JSON.stringify({ id: task.id, url } satisfies JsonOutput['open']));
       context.out(url);
       if (print === true || !context.isTerminal) return;
       const { openInBrowser } = await import('../browser.ts');

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
-import { listIn } from '../../base/typed/list.ts';
+import { parseList } from '../../base/typed/list.ts';
 import type { WatchRequest } from '../../peer/control/watch-shapes.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../github/is-watched.ts';
-import { describeWatched, describeWatches } from '../output/describe-watches.ts';
+import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
 import { wrapLines } from '../output/table.ts';
-import { listed, money, textUpTo } from '../values.ts';
+import { createTextParser, parseCommaList, parseUsdOption } from '../values.ts';
 
 interface WatchFlags {
   readonly repo?: string;
@@ -26,10 +26,10 @@ export function addWatch(program: Command, context: Context): void {
     .command('watch')
     .description("turn a repository's labelled issues into pull requests, or list the watched repositories")
     .option('--repo <repository>', "owner/name or a URL (default: the current clone's origin)")
-    .option('--label <name>', 'the label that starts work (default: peer)', textUpTo(50))
+    .option('--label <name>', 'the label that starts work (default: peer)', createTextParser(50))
     .option('--backlog', 'also submit the open issues that have the label now')
-    .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', listed)
-    .option('--budget-usd <amount>', 'what each issue may cost, with all work on its pull request', money)
+    .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
+    .option('--budget-usd <amount>', 'what each issue may cost, with all work on its pull request', parseUsdOption)
     .option('--base <branch>', 'where pull requests go (default: the default branch)')
     .option('--auto-merge', "let GitHub merge the mesh's pull requests once the repository's rules allow it")
     .option('--no-auto-merge', 'merge them yourself (default)')
@@ -53,7 +53,7 @@ One PC of the mesh asks GitHub every 30 s. If it goes, another one continues.`,
     )
     .action(async (flags: WatchFlags) => {
       const { json, ...changes } = flags;
-      await (Object.keys(changes).length > 0 ? add(context, flags) : list(context, json === true));
+      await (Object.keys(changes).length > 0 ? saveWatch(context, flags) : listWatches(context, json === true));
     });
 }
 
@@ -65,7 +65,7 @@ export function addUnwatch(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer unwatch --repo acme/widgets')
     .action(async ({ repo, json }: { readonly repo: string; readonly json?: boolean }) => {
-      const name = await gitHubName(context, repo);
+      const name = await resolveGitHubRepository(context, repo);
       await using connection = await connectToMesh(context, { needsTasks: true });
       const reply = await connection.client.unwatch(name);
       if (json === true) return context.out(JSON.stringify(reply));
@@ -74,41 +74,59 @@ export function addUnwatch(program: Command, context: Context): void {
     });
 }
 
-async function list(context: Context, json: boolean): Promise<void> {
+async function listWatches(context: Context, json: boolean): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: true });
   const watches = await connection.client.watches();
   if (json) return context.out(JSON.stringify(watches));
   const { peer } = await connection.client.peers();
   context.out(describeWatches(watches, peer, Date.now(), context.columns));
-  const here = await gitHubName(context, undefined).catch(() => null);
-  if (here !== null && !isWatched(here, watches.watches))
-    context.err(`note: ${here} is not watched: start with \`peer watch --repo ${here}\``);
+  const currentRepository = await resolveGitHubRepository(context, undefined).catch(() => null);
+  if (currentRepository !== null && !isWatched(currentRepository, watches.watches))
+    context.err(`note: ${currentRepository} is not watched: start with \`peer watch --repo ${currentRepository}\``);
 }
 
-/** Needs the peer of this PC: a temporary client would be gone before it could watch anything. */
-async function add(context: Context, { repo, allowBot, json, backlog = false, ...same }: WatchFlags): Promise<void> {
+/** Adds or updates a watch. Requires the local peer: a temporary client would exit before it could watch anything. */
+async function saveWatch(
+  context: Context,
+  { repo, allowBot, json, backlog = false, ...watchOptions }: WatchFlags,
+): Promise<void> {
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
-  const request: WatchRequest = { ...same, ...bots, repo: await gitHubName(context, repo), backlog };
+  const request: WatchRequest = {
+    ...watchOptions,
+    ...bots,
+    repo: await resolveGitHubRepository(context, repo),
+    backlog,
+  };
   const client = clientOf(context);
-  // The label of other commands is a list. This one may be created on GitHub.
-  if (listIn(same.label ?? '').length > 1)
-    context.err(`note: a repository is watched for one label: this one is called "${same.label}"`);
-  if (same.budgetUsd !== undefined) await (await import('../submit.ts')).noteUnknownCost(context, client);
+  // Other commands accept a list for --label, but a watch takes one label. Warn, because the label may be created on
+  // GitHub as typed.
+  if (parseList(watchOptions.label ?? '').length > 1)
+    context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
+  if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);
   const reply = await withProgress(context, 'asking GitHub', client.watch(request));
-  context.out(json === true ? JSON.stringify(reply) : wrapLines(describeWatched(reply), context.columns));
+  context.out(json === true ? JSON.stringify(reply) : wrapLines(describeWatchReply(reply), context.columns));
 }
 
-/** Returns `owner/name`. Without `repo`, or if it is the path of a clone, uses the clone's origin. */
-async function gitHubName(context: Context, repo: string | undefined): Promise<string> {
-  const { repositoryOf } = await import('../../daemon/requests/draft.ts');
+/** Resolves `repo` to `owner/name`. If `repo` is absent or is the path of a clone, uses the clone's origin. */
+async function resolveGitHubRepository(context: Context, repo: string | undefined): Promise<string> {
+  const { resolveRepository } = await import('../../daemon/requests/draft.ts');
   const fix = 'go to your clone, or add --repo OWNER/NAME';
-  const noClone = (): string => `name the repository to watch: ${fix}`;
-  const noOrigin = (path: string): string => `${path} was not cloned from GitHub, so it cannot be watched: ${fix}`;
-  const named = await repositoryOf(context, { repo }, { 'not-a-repository': noClone, 'no-origin': noClone });
+  const noCloneMessage = (): string => `name the repository to watch: ${fix}`;
+  const noOriginMessage = (path: string): string =>
+    `${path} was not cloned from GitHub, so it cannot be watched: ${fix}`;
+  const resolved = await resolveRepository(
+    context,
+    { repo },
+    { 'not-a-repository': noCloneMessage, 'no-origin': noCloneMessage },
+  );
   const repository =
-    named.type === 'path'
-      ? await repositoryOf({ ...context, cwd: named.path }, {}, { 'no-origin': () => noOrigin(named.path) })
-      : named;
+    resolved.type === 'path'
+      ? await resolveRepository(
+          { ...context, cwd: resolved.path },
+          {},
+          { 'no-origin': () => noOriginMessage(resolved.path) },
+        )
+      : resolved;
   if (repository.type === 'github') return `${repository.owner}/${repository.name}`;
   const { serverUrl } = (await import('../../github/api/settings.ts')).gitHubSettings(context.env);
   throw usageError(`only repositories on ${serverUrl} can be watched: ${fix}`);

@@ -1,29 +1,31 @@
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
 import type { Candidate } from './candidate.ts';
-import { type Expected, expectedAt } from './expected.ts';
-import { pathsFor, valuesFor } from './values.ts';
+import { type CompletionTarget, findCompletionTarget } from './expected.ts';
+import { pathKindFor, valueCandidates } from './values.ts';
 
 /**
- * Prints the candidates for the last word, for the shell scripts in scripts.ts. The first line says which paths the
- * shell adds by itself. Each other line has a candidate, a tab and its description.
+ * Prints the completion candidates for the last word, for the shell scripts in scripts.ts. The first line says which
+ * kind of paths the shell should complete itself. Each further line holds a candidate, a tab and a description.
  */
 export async function printCompletions(context: Context, program: Command, words: readonly string[]): Promise<void> {
-  const place = expectedAt(program, words);
-  const isValue = place?.type === 'value';
-  const [typed, before] = isValue ? [place.typed, place.before] : [words.at(-1) ?? '', ''];
-  const candidates = isValue ? await valuesFor(place.of, typed, words[0] ?? '', context) : namesAt(place);
-  const fitting = candidates.filter(({ value }) => value.startsWith(typed));
-  const lines = fitting.map(({ value, about }) => `${before}${value}\t${about}`);
-  context.out([isValue ? pathsFor(place.of) : 'none', ...lines].join('\n'));
+  const target = findCompletionTarget(program, words);
+  const isValue = target?.type === 'value';
+  const [typed, before] = isValue ? [target.typed, target.before] : [words.at(-1) ?? '', ''];
+  const candidates = isValue
+    ? await valueCandidates(target.owner, typed, words[0] ?? '', context)
+    : commandOrFlagCandidates(target);
+  const matches = candidates.filter(({ value }) => value.startsWith(typed));
+  const lines = matches.map(({ value, about }) => `${before}${value}\t${about}`);
+  context.out([isValue ? pathKindFor(target.owner) : 'none', ...lines].join('\n'));
 }
 
-/** Commands or flags. */
-function namesAt(place: Exclude<Expected, { type: 'value' }> | null): readonly Candidate[] {
-  if (place === null) return [];
-  const { of } = place;
-  const help = of.createHelp();
-  return place.type === 'command'
-    ? help.visibleCommands(of).map((one) => ({ value: one.name(), about: one.description() }))
-    : help.visibleOptions(of).map(({ long, description }) => ({ value: long ?? '', about: description }));
+/** Returns the subcommands or flags that are valid at the cursor. */
+function commandOrFlagCandidates(target: Exclude<CompletionTarget, { type: 'value' }> | null): readonly Candidate[] {
+  if (target === null) return [];
+  const { owner } = target;
+  const help = owner.createHelp();
+  return target.type === 'command'
+    ? help.visibleCommands(owner).map((subcommand) => ({ value: subcommand.name(), about: subcommand.description() }))
+    : help.visibleOptions(owner).map(({ long, description }) => ({ value: long ?? '', about: description }));
 }

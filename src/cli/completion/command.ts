@@ -1,14 +1,14 @@
 import { basename } from 'node:path';
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
-import { choice } from '../values.ts';
-import { installCommands, type ShellName, Shells, scripts } from './scripts.ts';
+import { createChoiceParser } from '../values.ts';
+import { completionScripts, installCommands, type ShellName, Shells } from './scripts.ts';
 
 export function addCompletion(program: Command, context: Context): void {
   program
     .command('completion')
     .description('complete commands, options, tasks and specialties with the Tab key')
-    .argument('[shell]', `${Shells.join(', ')} (default: say how to install it for yours)`, choice(Shells))
+    .argument('[shell]', `${Shells.join(', ')} (default: say how to install it for yours)`, createChoiceParser(Shells))
     .addHelpText(
       'after',
       `
@@ -17,13 +17,13 @@ Examples:
   peer completion zsh                  # prints the script`,
     )
     .action((shell: ShellName | undefined) =>
-      context.out(shell === undefined ? instructions(context) : scripts[shell]),
+      context.out(shell === undefined ? installInstructions(context) : completionScripts[shell]),
     );
 }
 
-function instructions({ env }: Context): string {
-  const own = Shells.find((shell) => shell === basename(env.SHELL ?? ''));
-  const shells = own === undefined ? Shells : [own];
+function installInstructions({ env }: Context): string {
+  const userShell = Shells.find((shell) => shell === basename(env.SHELL ?? ''));
+  const shells = userShell === undefined ? Shells : [userShell];
   return [
     'to complete `peer` commands with Tab, run the line for your shell once, and open a new terminal:',
     ...shells.map((shell) => `  ${installCommands[shell]}`),

@@ -1,9 +1,9 @@
 export const Shells = ['bash', 'zsh', 'fish'] as const;
 export type ShellName = (typeof Shells)[number];
 
-/** Each script asks the installed `peer` whenever Tab is pressed, so it never needs an update. */
-export const scripts: Readonly<Record<ShellName, string>> = {
-  // bash 3.2, the version of macOS, has no `compopt`. There it offers files if there are no candidates.
+/** Each script calls the installed `peer` on every Tab press, so the script itself never needs updating. */
+export const completionScripts: Readonly<Record<ShellName, string>> = {
+  // bash 3.2, which ships with macOS, has no `compopt`. It falls back to file names if there are no candidates.
   bash: `_peer() {
   local paths value about
   COMPREPLY=()
@@ -54,7 +54,7 @@ end
 complete -c peer -f -k -a '(__peer_complete)'`,
 };
 
-/** Commands that make a shell load its script at every start. */
+/** The command that installs the completion script for each shell. */
 export const installCommands: Readonly<Record<ShellName, string>> = {
   bash: `echo 'eval "$(peer completion bash)"' >> ~/.bashrc`,
   zsh: `echo 'eval "$(peer completion zsh)"' >> ~/.zshrc`,

@@ -4,72 +4,77 @@ import { ControlError } from '../../peer/control/client.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
-import { specialties, taskHandle, taskHandles } from '../values.ts';
+import { collectTaskHandles, parseSpecialties, parseTaskHandle } from '../values.ts';
 import type { Candidate } from './candidate.ts';
-import { handlesOf, tasksFor } from './tasks.ts';
+import { fetchTaskCandidates, taskCompletions } from './tasks.ts';
 
-/** A peer that needs longer to answer is stuck, even on a busy PC. */
-const patienceMs = 3_000;
+/** A peer that takes longer to respond is stuck, even on a busy PC. */
+const peerTimeoutMs = 3_000;
 
-type Value = Argument | Option;
+type CliParameter = Argument | Option;
 
-const placeholderOf = (of: Value): string => ('flags' in of ? /<(.+)>/.exec(of.flags)?.[1] : of.name()) ?? '';
+const placeholderOf = (parameter: CliParameter): string =>
+  ('flags' in parameter ? /<(.+)>/.exec(parameter.flags)?.[1] : parameter.name()) ?? '';
 
-const paths: Readonly<Record<string, 'files' | 'folders'>> = {
+const pathKindByPlaceholder: Readonly<Record<string, 'files' | 'folders'>> = {
   repository: 'folders',
   dir: 'folders',
   path: 'files',
   cmd: 'files',
 };
 
-/** What the shell completes by itself, besides the candidates. */
-export const pathsFor = (of: Value): string => paths[placeholderOf(of)] ?? 'none';
+/** Returns the kind of paths that the shell should complete itself: `files`, `folders` or `none`. */
+export const pathKindFor = (parameter: CliParameter): string =>
+  pathKindByPlaceholder[placeholderOf(parameter)] ?? 'none';
 
-/** The candidates for an option or an argument of `command`. Its parser tells which ones fit. */
-export async function valuesFor(
-  of: Value,
+/**
+ * Returns the candidates for an option or argument of `command`. The parameter's parser function determines which
+ * values apply.
+ */
+export async function valueCandidates(
+  parameter: CliParameter,
   typed: string,
   command: string,
   context: Context,
 ): Promise<readonly Candidate[]> {
-  const tasks = () => answerOfPeer(tasksFor(clientOf(context), command));
-  const parse: unknown = of.parseArg;
-  if (typeof parse === 'function' && 'words' in parse) return unique(parse.words as readonly string[]);
-  if (parse === taskHandle || parse === taskHandles) return handlesOf(await tasks(), typed);
-  if (parse === specialties) return listCandidates(await specialtiesKnown(context), typed);
-  if (placeholderOf(of) !== 'repository') return [];
-  const names = (await tasks()).map(({ repository }) => repository);
-  return unique(names.filter((name) => /^[\w.-]+\/[\w.-]+$/.test(name)));
+  const fetchTasks = () => responseOrEmpty(fetchTaskCandidates(clientOf(context), command));
+  const parse: unknown = parameter.parseArg;
+  if (typeof parse === 'function' && 'words' in parse) return toUniqueCandidates(parse.words as readonly string[]);
+  if (parse === parseTaskHandle || parse === collectTaskHandles) return taskCompletions(await fetchTasks(), typed);
+  if (parse === parseSpecialties) return listCandidates(await listSpecialties(context), typed);
+  if (placeholderOf(parameter) !== 'repository') return [];
+  const names = (await fetchTasks()).map(({ repository }) => repository);
+  return toUniqueCandidates(names.filter((name) => /^[\w.-]+\/[\w.-]+$/.test(name)));
 }
 
-const unique = (values: readonly string[]): readonly Candidate[] =>
+const toUniqueCandidates = (values: readonly string[]): readonly Candidate[] =>
   [...new Set(values)].map((value) => ({ value, about: '' }));
 
-/** The answer of the running peer, or an empty list if it does not answer. */
-async function answerOfPeer<T>(answer: Promise<readonly T[]>): Promise<readonly T[]> {
+/** Resolves to the peer's response, or to an empty list on a timeout or if the peer is unavailable. */
+async function responseOrEmpty<T>(response: Promise<readonly T[]>): Promise<readonly T[]> {
   try {
-    return await Promise.race([answer, delay(patienceMs, [], { ref: false })]);
+    return await Promise.race([response, delay(peerTimeoutMs, [], { ref: false })]);
   } catch (error) {
     if (error instanceof ControlError || error instanceof HomeError) return [];
     throw error;
   }
 }
 
-const peersKnown = async (context: Context) => (await clientOf(context).peers()).peers;
+const fetchPeers = async (context: Context) => (await clientOf(context).peers()).peers;
 
-/** The specialties of the mesh's PCs and of the specialists. */
-async function specialtiesKnown(context: Context): Promise<readonly string[]> {
+/** Returns the specialties of the mesh's PCs and the names of the local specialists. */
+async function listSpecialties(context: Context): Promise<readonly string[]> {
   const { readCatalogue } = await import('../../agents/specialists/catalogue.ts');
   const [peers, { specialists }] = await Promise.all([
-    answerOfPeer(peersKnown(context)),
+    responseOrEmpty(fetchPeers(context)),
     readCatalogue(locateHome(context.env).folder),
   ]);
   return [...peers.flatMap((peer) => peer.specialties), ...specialists.map(({ name }) => name)];
 }
 
-/** Candidates for a list: after `backend,` comes `backend,testing`, and so on. */
+/** Completes the last item of a comma-separated list: `backend,` yields `backend,testing`, and so on. */
 function listCandidates(values: readonly string[], typed: string): readonly Candidate[] {
-  const begun = typed.slice(0, typed.lastIndexOf(',') + 1);
-  const left = values.filter((value) => !begun.split(',').includes(value));
-  return unique(left.map((value) => begun + value));
+  const prefix = typed.slice(0, typed.lastIndexOf(',') + 1);
+  const unusedValues = values.filter((value) => !prefix.split(',').includes(value));
+  return toUniqueCandidates(unusedValues.map((value) => prefix + value));
 }

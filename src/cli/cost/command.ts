@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { dayCount, month } from '../values.ts';
+import { parseDayCount, parseMonth } from '../values.ts';
 
 export interface CostFlags {
   readonly days?: number;
-  /** `2026-03`; true: this month. */
+  /** A month such as `2026-03`, or true for the current month. */
   readonly month?: string | true;
   readonly json?: boolean;
 }
@@ -14,8 +14,8 @@ export function addCost(program: Command, context: Context): void {
   program
     .command('cost')
     .description('show what agents have cost: by day, repository, PC and agent')
-    .option('--days <number>', 'the last days, with today (default: 7)', dayCount)
-    .option('--month [month]', 'a calendar month, such as 2026-03 (default: this one)', month)
+    .option('--days <number>', 'the last days, with today (default: 7)', parseDayCount)
+    .option('--month [month]', 'a calendar month, such as 2026-03 (default: this one)', parseMonth)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -29,12 +29,12 @@ Examples:
     )
     .action(async ({ json, ...flags }: CostFlags) => {
       const { describeCosts } = await import('./describe-costs.ts');
-      const { namesOf } = await import('../../facts/task-text.ts');
-      const { daysOf } = await import('./days.ts');
-      const [from, to] = daysOf(flags, Date.now());
+      const { createNameLookup } = await import('../../facts/task-text.ts');
+      const { dayRangeOf } = await import('./days.ts');
+      const [from, to] = dayRangeOf(flags, Date.now());
       await using connection = await connectToMesh(context, { needsTasks: true });
       const costs = await connection.client.costs(from, to);
-      const nameOf = namesOf({ peers: [], names: costs.names });
+      const nameOf = createNameLookup({ peers: [], names: costs.names });
       context.out(
         json === true ? JSON.stringify(costs) : describeCosts(costs.costs, [from, to], nameOf, context.columns),
       );

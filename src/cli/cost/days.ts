@@ -3,11 +3,14 @@ import type { CostFlags } from './command.ts';
 
 const dayMs = 24 * 3_600_000;
 
-/** The first and the last day. */
-export function daysOf({ days = 7, month: wanted }: CostFlags, nowMs: number): readonly [from: string, to: string] {
+/** Returns the inclusive range of UTC days that the flags select. */
+export function dayRangeOf(
+  { days = 7, month: requestedMonth }: CostFlags,
+  nowMs: number,
+): readonly [from: string, to: string] {
   const today = dayText(nowMs);
-  if (wanted === undefined) return [dayText(nowMs - (days - 1) * dayMs), today];
-  const [year = 0, number = 0] = (wanted === true ? today : wanted).split('-').map(Number);
-  const last = dayText(Date.UTC(year, number, 0));
-  return [`${last.slice(0, 7)}-01`, last < today ? last : today];
+  if (requestedMonth === undefined) return [dayText(nowMs - (days - 1) * dayMs), today];
+  const [year = 0, monthNumber = 0] = (requestedMonth === true ? today : requestedMonth).split('-').map(Number);
+  const lastDayOfMonth = dayText(Date.UTC(year, monthNumber, 0));
+  return [`${lastDayOfMonth.slice(0, 7)}-01`, lastDayOfMonth < today ? lastDayOfMonth : today];
 }

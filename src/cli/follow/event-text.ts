@@ -1,14 +1,14 @@
 import type { TaskJson } from '../../facts/task-json.ts';
-import { attemptText, type Names } from '../../facts/task-text.ts';
-import { whyThisPc } from '../../facts/why-this-pc.ts';
+import { attemptText, type PeerNameLookup } from '../../facts/task-text.ts';
+import { explainPlacement } from '../../facts/why-this-pc.ts';
 
 /**
- * An event of a task in plain words, for somebody who waits for the result. Null if it means nothing to them, or if the
- * last line repeats it. `peer task` shows everything.
+ * Formats a task event for a user who is following the task. Returns null if the event is irrelevant to the user, or if
+ * the final status line repeats it. `peer task` shows all events.
  */
-export function eventText(entry: TaskJson['history'][number], task: TaskJson, nameOf: Names): string | null {
-  const { event, detail, attempt: number } = entry;
-  const attempt = task.attempts.find((one) => one.number === number);
+export function eventText(entry: TaskJson['history'][number], task: TaskJson, nameOf: PeerNameLookup): string | null {
+  const { event, detail, attempt: attemptNumber } = entry;
+  const attempt = task.attempts.find((candidate) => candidate.number === attemptNumber);
   switch (event) {
     case 'leader':
     case 'moved':
@@ -16,9 +16,9 @@ export function eventText(entry: TaskJson['history'][number], task: TaskJson, na
     case 'failed':
       return null;
     case 'assigned': {
-      // A task has only the bids of its last auction.
-      const isLast = entry === task.history.findLast((one) => one.event === 'assigned');
-      return `attempt ${number ?? task.attempt} on ${(isLast ? whyThisPc(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
+      // Only the latest assignment can be explained: a task keeps only its latest bids.
+      const isLatestAssignment = entry === task.history.findLast((candidate) => candidate.event === 'assigned');
+      return `attempt ${attemptNumber ?? task.attempt} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }
     case 'checkpoint':
       return 'the work so far is saved';

@@ -1,9 +1,12 @@
 import type { CliError } from '../../base/exit.ts';
 
-/** Waits for the work, or throws `ending()` on Ctrl-C. A second Ctrl-C ends the process, as by default. */
-export async function untilInterrupted<T>(work: Promise<T>, ending: () => CliError): Promise<T> {
+/**
+ * Waits for `work`, or throws `createError()` on Ctrl-C. A second Ctrl-C gets the default behaviour and ends the
+ * process.
+ */
+export async function untilInterrupted<T>(work: Promise<T>, createError: () => CliError): Promise<T> {
   const { promise: interrupted, reject } = Promise.withResolvers<never>();
-  const onSignal = (): void => reject(ending());
+  const onSignal = (): void => reject(createError());
   process.once('SIGINT', onSignal);
   try {
     return await Promise.race([work, interrupted]);

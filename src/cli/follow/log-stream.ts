@@ -1,154 +1,164 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { counted, printable } from '../../base/console-text.ts';
+import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded, isUnbegun, namesOf, outcomeText, statusWord } from '../../facts/task-text.ts';
-import { whyItWaits } from '../../facts/why-it-waits.ts';
+import { createNameLookup, isEnded, isUnstarted, outcomeText, statusWord } from '../../facts/task-text.ts';
+import { explainWait } from '../../facts/why-it-waits.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { LogPieceJson } from '../../peer/control/shapes.ts';
+import type { LogChunkJson } from '../../peer/control/shapes.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 
-const pollMs = 500;
-/** After this many failed requests in a row, the log counts as lost. One means little, as messages are not resent. */
-const maxMisses = 3;
+const pollIntervalMs = 500;
+/**
+ * The number of consecutive failed requests after which the log counts as lost. A single failure is not enough, because
+ * peers do not resend messages.
+ */
+const maxFailedRequests = 3;
 
 interface LogRequest {
   readonly id: string;
-  /** Null: the latest one, and with `follow` also later ones. */
+  /** Null selects the latest attempt and, with `follow`, all later attempts. */
   readonly attempt: number | null;
   readonly follow: boolean;
 }
 
-/** Reads the logs of a task's attempts in order. Remarks that are not part of a log go to stderr. */
+/** Streams the logs of a task's attempts in order. Status messages go to stderr. */
 export class LogStream {
   readonly #context: Context;
   readonly #client: ControlClient;
-  readonly #asked: LogRequest;
-  readonly #noted = new Set<string>();
+  readonly #request: LogRequest;
+  readonly #printedNotices = new Set<string>();
   #attempt: number | null;
   #offset = 0;
-  #hasHeard = false;
-  #misses = 0;
+  #hasReceivedLog = false;
+  #failedRequests = 0;
   #hasEnded = false;
 
-  constructor(context: Context, client: ControlClient, asked: LogRequest) {
-    [this.#context, this.#client, this.#asked, this.#attempt] = [context, client, asked, asked.attempt];
+  constructor(context: Context, client: ControlClient, request: LogRequest) {
+    [this.#context, this.#client, this.#request, this.#attempt] = [context, client, request, request.attempt];
   }
 
-  /** @throws CliError if a part is not available, after yielding the rest. */
-  async *pieces(): AsyncGenerator<LogPieceJson> {
-    const { id, follow } = this.#asked;
-    await this.#choose();
+  /**
+   * Yields the log in chunks.
+   * @throws CliError if part of the log is unavailable, after yielding the available part.
+   */
+  async *chunks(): AsyncGenerator<LogChunkJson> {
+    const { id, follow } = this.#request;
+    await this.#selectAttempt();
     for (;;) {
-      const answer = this.#client.log(id, this.#attempt, this.#offset);
-      const piece = await withProgress(this.#context, 'asking the PC that has the log', answer);
-      if ('unavailable' in piece) {
-        await this.#onUnavailable(piece.unavailable);
+      const response = this.#client.log(id, this.#attempt, this.#offset);
+      const chunk = await withProgress(this.#context, 'asking the PC that has the log', response);
+      if ('unavailable' in chunk) {
+        await this.#onUnavailable(chunk.unavailable);
       } else {
-        [this.#attempt, this.#offset] = [piece.attempt, piece.nextOffset];
-        [this.#hasHeard, this.#misses] = [true, 0];
-        if (piece.text !== '') yield piece;
-        const isLast = piece.end && !(await this.#mayContinue(piece.attempt));
-        if (isLast || (piece.text === '' && !follow)) return;
+        [this.#attempt, this.#offset] = [chunk.attempt, chunk.nextOffset];
+        [this.#hasReceivedLog, this.#failedRequests] = [true, 0];
+        if (chunk.text !== '') yield chunk;
+        const isLast = chunk.end && !(await this.#mayContinue(chunk.attempt));
+        if (isLast || (chunk.text === '' && !follow)) return;
         // More output is ready, so do not wait.
-        if (piece.text !== '' && !piece.end) continue;
+        if (chunk.text !== '' && !chunk.end) continue;
       }
-      if (follow) await this.#noteWait();
-      await delay(pollMs);
+      if (follow) await this.#printWaitReason();
+      await delay(pollIntervalMs);
     }
   }
 
-  /** Without --attempt, begins with the latest attempt that has worked. */
-  async #choose(): Promise<void> {
-    const { id, attempt: only } = this.#asked;
+  /** Without --attempt, selects the latest attempt that actually started. */
+  async #selectAttempt(): Promise<void> {
+    const { id, attempt: requestedAttempt } = this.#request;
     const task = await this.#client.task(id);
-    if (only !== null && only > task.attempt) throw noSuchAttempt(task);
-    const begun = task.attempts.filter((one) => !isUnbegun(one));
-    const [latest, previous] = begun.toReversed();
-    if (only !== null || latest === undefined) return;
+    if (requestedAttempt !== null && requestedAttempt > task.attempt) throw noSuchAttemptError(task);
+    const startedAttempts = task.attempts.filter((candidate) => !isUnstarted(candidate));
+    const [latest, previous] = startedAttempts.toReversed();
+    if (requestedAttempt !== null || latest === undefined) return;
     this.#attempt = latest.number;
     if (previous === undefined) return;
     const command = `\`peer logs ${id} --attempt ${previous.number}\``;
-    this.#noteOnce(`attempt ${latest.number}; ${command} shows the previous one`);
+    this.#printOnce(`attempt ${latest.number}; ${command} shows the previous one`);
   }
 
-  /** The worker may be gone, and its log with it. The next attempt's log is then on another peer. */
+  /**
+   * Handles a failed log request. The worker may be gone along with its log, in which case the next attempt's log is on
+   * another peer.
+   */
   async #onUnavailable(reason: string): Promise<void> {
-    const { id, follow, attempt: only } = this.#asked;
-    this.#misses += 1;
-    const isLost = !this.#hasHeard || this.#misses >= maxMisses;
+    const { id, follow, attempt: requestedAttempt } = this.#request;
+    this.#failedRequests += 1;
+    const isLost = !this.#hasReceivedLog || this.#failedRequests >= maxFailedRequests;
     const task = await this.#client.task(id);
-    // If the task has ended since the last request, ask once more: the log may have arrived with its end.
+    // If the task ended since the last request, retry once: the log may have become available at the same time.
     const hadEnded = this.#hasEnded;
     this.#hasEnded = isEnded(task);
     const attempt = this.#attempt;
-    const unbegun = await this.#whyNotStarted(task, attempt ?? task.attempt);
-    if (!follow || (isLost && (only !== null || hadEnded))) throw noLog(unbegun ?? reason, id);
-    if (attempt === null) return this.#noteOnce(unbegun ?? reason);
-    if (unbegun === null) this.#noteOnce(`attempt ${attempt}: ${reason}; trying again`);
-    if (!this.#hasEnded) this.#noteEnd(task, attempt);
-    const next = begunAfter(task, attempt);
-    if (next === undefined || (!isLost && unbegun === null)) return;
-    if (unbegun === null) this.#noteOnce(`the rest of attempt ${attempt} is missing: ${reason}`);
+    const notStartedReason = await this.#explainNotStarted(task, attempt ?? task.attempt);
+    if (!follow || (isLost && (requestedAttempt !== null || hadEnded)))
+      throw noLogError(notStartedReason ?? reason, id);
+    if (attempt === null) return this.#printOnce(notStartedReason ?? reason);
+    if (notStartedReason === null) this.#printOnce(`attempt ${attempt}: ${reason}; trying again`);
+    if (!this.#hasEnded) this.#printAttemptEnd(task, attempt);
+    const next = nextStartedAttempt(task, attempt);
+    if (next === undefined || (!isLost && notStartedReason === null)) return;
+    if (notStartedReason === null) this.#printOnce(`the rest of attempt ${attempt} is missing: ${reason}`);
     await this.#switchTo(next);
   }
 
-  /** Whether more output may follow an ended attempt. Moves on to the next attempt once it has started. */
+  /** Whether more output may follow after an ended attempt. Switches to the next attempt if it has started. */
   async #mayContinue(attempt: number): Promise<boolean> {
-    const { id, follow, attempt: only } = this.#asked;
-    if (!follow || only !== null) return false;
+    const { id, follow, attempt: requestedAttempt } = this.#request;
+    if (!follow || requestedAttempt !== null) return false;
     const task = await this.#client.task(id);
-    const next = begunAfter(task, attempt);
+    const next = nextStartedAttempt(task, attempt);
     const isOver = next === undefined && isEnded(task);
-    if (!isOver) this.#noteEnd(task, attempt);
+    if (!isOver) this.#printAttemptEnd(task, attempt);
     if (next !== undefined) await this.#switchTo(next);
     return !isOver;
   }
 
   async #switchTo({ number, worker }: Attempt): Promise<void> {
-    [this.#attempt, this.#offset, this.#misses] = [number, 0, 0];
-    this.#noteOnce(`attempt ${number} started on ${namesOf(await this.#client.peers())(worker)}`);
+    [this.#attempt, this.#offset, this.#failedRequests] = [number, 0, 0];
+    this.#printOnce(`attempt ${number} started on ${createNameLookup(await this.#client.peers())(worker)}`);
   }
 
-  /** Why an attempt has no log; null if it has begun to work. */
-  async #whyNotStarted({ attempts }: TaskJson, attempt: number): Promise<string | null> {
-    const found = attempts.find(({ number }) => number === attempt);
-    if (found === undefined || !isUnbegun(found)) return null;
-    const nameOf = namesOf(await this.#client.peers());
-    return `attempt ${attempt} did not start on ${nameOf(found.worker)}: ${found.reason}`;
+  /** Explains why an attempt never started. Returns null if it did start. */
+  async #explainNotStarted({ attempts }: TaskJson, attempt: number): Promise<string | null> {
+    const entry = attempts.find(({ number }) => number === attempt);
+    if (entry === undefined || !isUnstarted(entry)) return null;
+    const nameOf = createNameLookup(await this.#client.peers());
+    return `attempt ${attempt} did not start on ${nameOf(entry.worker)}: ${entry.reason}`;
   }
 
-  #noteEnd(task: TaskJson, attempt: number): void {
+  #printAttemptEnd(task: TaskJson, attempt: number): void {
     const ended = task.attempts.find(({ number }) => number === attempt);
     if (ended?.outcome == null) return;
-    const why = ended.reason === null ? '' : `: ${ended.reason}`;
-    this.#noteOnce(`attempt ${attempt} ${outcomeText(ended, task)}${why}`);
+    const reasonSuffix = ended.reason === null ? '' : `: ${ended.reason}`;
+    this.#printOnce(`attempt ${attempt} ${outcomeText(ended, task)}${reasonSuffix}`);
   }
 
-  /** Explains a pause if the task is waiting. */
-  async #noteWait(): Promise<void> {
-    const task = await this.#client.task(this.#asked.id);
-    const why = whyItWaits(task);
-    if (why !== null) this.#noteOnce(`${statusWord(task)}: ${why}`);
+  /** Prints the wait reason if the task is waiting. */
+  async #printWaitReason(): Promise<void> {
+    const task = await this.#client.task(this.#request.id);
+    const waitReason = explainWait(task);
+    if (waitReason !== null) this.#printOnce(`${statusWord(task)}: ${waitReason}`);
   }
 
-  #noteOnce(text: string): void {
-    if (!this.#noted.has(text)) this.#context.err(printable(text));
-    this.#noted.add(text);
+  #printOnce(text: string): void {
+    if (!this.#printedNotices.has(text)) this.#context.err(sanitizeLine(text));
+    this.#printedNotices.add(text);
   }
 }
 
 type Attempt = TaskJson['attempts'][number];
 
-/** The next attempt that has begun to work, or may do so now. */
-const begunAfter = ({ attempts }: TaskJson, attempt: number): Attempt | undefined =>
-  attempts.find((one) => one.number > attempt && !isUnbegun(one));
+/** Returns the next attempt that has started or may still start. */
+const nextStartedAttempt = ({ attempts }: TaskJson, attempt: number): Attempt | undefined =>
+  attempts.find((candidate) => candidate.number > attempt && !isUnstarted(candidate));
 
-const noSuchAttempt = ({ id, attempt }: TaskJson): CliError => {
-  const count = counted(attempt, 'attempt');
+const noSuchAttemptError = ({ id, attempt }: TaskJson): CliError => {
+  const count = pluralize(attempt, 'attempt');
   return usageError(`--attempt: task ${id.slice(0, 8)} has had ${count} so far: omit --attempt to see the latest`);
 };
 
-const noLog = (reason: string, id: string): CliError =>
+const noLogError = (reason: string, id: string): CliError =>
   new CliError(ExitCodes.failed, `${reason}: \`peer task ${id}\` lists the attempts and their PCs`);

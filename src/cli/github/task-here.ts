@@ -1,17 +1,23 @@
 import type { ControlClient } from '../../peer/control/client.ts';
-import { tasksFor } from '../completion/tasks.ts';
+import { fetchTaskCandidates } from '../completion/tasks.ts';
 import type { Context } from '../context.ts';
 
 /**
- * What a person means by the number of a task. In a clone, `7` is number 7 of its repository, as for `peer submit`. If the
- * mesh has no task there, as for a fork, it is number 7 of any repository.
+ * Resolves a bare issue number. In a clone, `7` means issue 7 of that repository, as in `peer submit`. If the mesh has
+ * no tasks for that repository (a fork, for example), the number is left unchanged and matches any repository.
  */
-export async function taskHere({ cwd, env }: Context, client: ControlClient, typed: string): Promise<string> {
-  if (!/^\d{1,7}$/.test(typed)) return typed;
-  const { repositoryHere } = await import('./rights.ts');
-  const here = await repositoryHere(cwd, env);
-  if (here === null) return typed;
-  const tasks = await tasksFor(client, '');
-  const isKnown = tasks.some(({ repository }) => repository.toLowerCase() === here.toLowerCase());
-  return isKnown ? `${here}#${typed}` : typed;
+export async function resolveTaskArgument(
+  { cwd, env }: Context,
+  client: ControlClient,
+  argument: string,
+): Promise<string> {
+  if (!/^\d{1,7}$/.test(argument)) return argument;
+  const { findCurrentRepository } = await import('./rights.ts');
+  const currentRepository = await findCurrentRepository(cwd, env);
+  if (currentRepository === null) return argument;
+  const tasks = await fetchTaskCandidates(client, '');
+  const hasTasksInRepository = tasks.some(
+    ({ repository }) => repository.toLowerCase() === currentRepository.toLowerCase(),
+  );
+  return hasTasksInRepository ? `${currentRepository}#${argument}` : argument;
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import type { Sight } from '../../agents/intake/place.ts';
-import type { Sources } from '../../daemon/requests/draft.ts';
-import { paths } from '../../daemon/requests/github-paths.ts';
+import type { TargetCheckResult } from '../../agents/intake/place.ts';
+import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
+import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
 import type { Environment } from '../../github/api/settings.ts';
 import type { FoundIssue } from '../../github/blocked/blockers.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
@@ -24,7 +24,8 @@ export const issueSchema = z.object({
   blockedBy: z.array(z.string()).exactOptional(),
   solvedBy: z.array(z.string()).exactOptional(),
 });
-export const sightSchema = z.discriminatedUnion('type', [
+/** The result of checking that a repository, base branch and folder are accessible. */
+export const placeCheckSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('there') }),
   z.object({ type: z.enum(['hidden', 'unasked']), reason: z.string() }),
 ]);
@@ -39,34 +40,52 @@ export const rightsSchema = z.object({ missing: z.array(rightSchema), unknown: z
 /** The GitHub login of the peer. */
 export type GitHubLoginView = z.infer<typeof loginSchema>;
 
-/** Asks the running peer. It answers about GitHub with its own login; if that fails, the login of this shell is used. */
-export function sourcesOf(client: ControlClient, env: Environment): Sources {
-  const ask = async <T>(path: string, schema: z.ZodType<T>, body: object, here: () => Promise<T>): Promise<T> => {
+/**
+ * Creates the GitHub lookups for submitting a task. Each lookup goes through the running peer and its login, and falls
+ * back to this shell's login.
+ */
+export function createGitHubSources(client: ControlClient, env: Environment): SubmissionLookups {
+  const askWithFallback = async <T>(
+    path: string,
+    schema: z.ZodType<T>,
+    body: object,
+    lookUpLocally: () => Promise<T>,
+  ): Promise<T> => {
     try {
-      return await client.ask(path, schema, { method: 'POST', body });
+      return await client.requestJson(path, schema, { method: 'POST', body });
     } catch (error) {
       // A temporary client does not have these routes.
-      if (hasCode(error, 'not-found')) return here();
-      if (!hasCode(error, 'forge') || !(await hasLoginHere(env))) throw error;
-      // If this login fails too, the peer's error is the one to report: this shell's login may be old or wrong.
-      return here().catch(() => Promise.reject(error));
+      if (hasCode(error, 'not-found')) return lookUpLocally();
+      if (!hasCode(error, 'forge') || !(await hasShellLogin(env))) throw error;
+      // If this shell's login fails too, report the peer's error: the shell's login may be stale or wrong.
+      return lookUpLocally().catch(() => Promise.reject(error));
     }
   };
   return {
-    issue: ({ owner, name }, number, allComments) =>
-      ask<FoundIssue>(paths.issue, issueSchema, { owner, name, number, allComments }, async () => {
-        const { findIssue } = await import('../../github/blocked/blockers.ts');
-        return findIssue(env, { owner, name }, number, { allComments });
-      }),
-    place: async ({ repository, base, path }) => {
-      const { checkPlace } = await import('../../agents/intake/place.ts');
-      const here = () => checkPlace(env, { repository, base, path });
+    fetchIssue: ({ owner, name }, number, allComments) =>
+      askWithFallback<FoundIssue>(
+        gitHubRoutePaths.issue,
+        issueSchema,
+        { owner, name, number, allComments },
+        async () => {
+          const { findIssue } = await import('../../github/blocked/blockers.ts');
+          return findIssue(env, { owner, name }, number, { allComments });
+        },
+      ),
+    checkPlace: async ({ repository, base, path }) => {
+      const { checkTarget } = await import('../../agents/intake/place.ts');
+      const lookUpLocally = () => checkTarget(env, { repository, base, path });
       // For repositories outside GitHub, git uses the user's own keys, so the peer is not needed.
-      if (repository.type !== 'github') return here();
-      const seen = await ask<Sight>(paths.place, sightSchema, { repository, base, path }, here);
-      return seen.type !== 'there' && (await hasLoginHere(env)) ? here() : seen;
+      if (repository.type !== 'github') return lookUpLocally();
+      const peerResult = await askWithFallback<TargetCheckResult>(
+        gitHubRoutePaths.place,
+        placeCheckSchema,
+        { repository, base, path },
+        lookUpLocally,
+      );
+      return peerResult.type !== 'there' && (await hasShellLogin(env)) ? lookUpLocally() : peerResult;
     },
-    isKnown: async (issue) => {
+    hasTaskFor: async (issue) => {
       try {
         await client.task(issue);
         return true;
@@ -82,13 +101,13 @@ export function sourcesOf(client: ControlClient, env: Environment): Sources {
 const hasCode = (error: unknown, code: ControlErrorCode): boolean =>
   error instanceof ControlError && error.code === code;
 
-const hasLoginHere = async (env: Environment): Promise<boolean> =>
+const hasShellLogin = async (env: Environment): Promise<boolean> =>
   (await import('../../github/api/access.ts')).hasLogin(env);
 
-/** The login of the running peer; null if it does not answer. */
-export async function loginOfPeer(client: ControlClient): Promise<GitHubLoginView | null> {
+/** Fetches the running peer's GitHub login. Returns null if the peer does not respond. */
+export async function fetchPeerLogin(client: ControlClient): Promise<GitHubLoginView | null> {
   try {
-    return await client.ask(paths.login, loginSchema);
+    return await client.requestJson(gitHubRoutePaths.login, loginSchema);
   } catch (error) {
     if (error instanceof ControlError) return null;
     throw error;

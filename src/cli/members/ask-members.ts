@@ -3,14 +3,17 @@ import type { MembersJson } from '../../daemon/mesh/routes.ts';
 import { ControlError } from '../../peer/control/client.ts';
 import { type Context, clientOf } from '../context.ts';
 
-/** Asked for an invitation or the members, only a peer of an older version answers with `not-found`. */
+/**
+ * Whether the error comes from an outdated peer. Only those answer a request for an invitation or the member list with
+ * `not-found`.
+ */
 export const isFromOlderPeer = (error: unknown): boolean => error instanceof ControlError && error.code === 'not-found';
 
-/** Asks the peer on this PC who belongs to its mesh. */
-export async function askMembers(context: Context): Promise<MembersJson> {
+/** Fetches the mesh's member list from the local peer. */
+export async function fetchMembers(context: Context): Promise<MembersJson> {
   const { membersPath, membersSchema } = await import('../../daemon/mesh/routes.ts');
   try {
-    return await clientOf(context).ask(membersPath, membersSchema);
+    return await clientOf(context).requestJson(membersPath, membersSchema);
   } catch (error) {
     if (!isFromOlderPeer(error)) throw error;
     throw usageError('the peer here still runs an older version: run `peer restart`');

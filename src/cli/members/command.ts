@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
-import { askMembers } from './ask-members.ts';
+import { fetchMembers } from './ask-members.ts';
 import { describeMembers, describeRemoval } from './describe.ts';
 
 export function addMembers(program: Command, context: Context): void {
@@ -12,8 +12,8 @@ export function addMembers(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer members')
     .action(async ({ json }: { readonly json?: boolean }) => {
-      const found = await askMembers(context);
-      print<'members'>(context, json, found, describeMembers(found, context.columns));
+      const members = await fetchMembers(context);
+      print<'members'>(context, json, members, describeMembers(members, context.columns));
     });
 }
 
@@ -42,11 +42,11 @@ use \`peer invite\`.`,
     )
     .action(async (pc: string | undefined, { codes = false, json }: RemoveFlags) => {
       if (codes === (pc !== undefined)) throw usageError('name one PC to remove, as in `peer members`, or use --codes');
-      const { removedSchema, removePath } = await import('../../daemon/mesh/routes.ts');
-      const removal = { method: 'POST', body: { name: pc ?? null } } as const;
-      // To an older peer, the removal would seem to fail because the name is unknown.
-      await askMembers(context);
-      const done = await clientOf(context).ask(removePath, removedSchema, removal);
-      print<'remove'>(context, json, done, describeRemoval(done));
+      const { removalResultSchema, removePath } = await import('../../daemon/mesh/routes.ts');
+      const request = { method: 'POST', body: { name: pc ?? null } } as const;
+      // Check first that the peer supports members. An older peer's `not-found` would look like an unknown PC name.
+      await fetchMembers(context);
+      const result = await clientOf(context).requestJson(removePath, removalResultSchema, request);
+      print<'remove'>(context, json, result, describeRemoval(result));
     });
 }

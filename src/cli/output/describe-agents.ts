@@ -1,52 +1,62 @@
-import { doubtsIn, effective, originText } from '../../agents/specialists/catalogue.ts';
-import type { FiledSpecialist, SpecialistFolder } from '../../agents/specialists/specialist.ts';
-import type { Printed } from './printed.ts';
-import { table } from './table.ts';
+import { originText, resolveSpecialists, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
+import type { LoadedSpecialist, SpecialistFolder } from '../../agents/specialists/specialist.ts';
+import type { JsonOutput } from './printed.ts';
+import { formatTable } from './table.ts';
 
-/** What `peer agents` prints. Pure. */
+const compareByName = (a: LoadedSpecialist, b: LoadedSpecialist): number =>
+  a.name === b.name ? 0 : a.name < b.name ? -1 : 1;
 
-const order = (one: FiledSpecialist, other: FiledSpecialist): number =>
-  one.name === other.name ? 0 : one.name < other.name ? -1 : 1;
-
-/** Sorted by name. If names clash, the specialist that is used comes first. */
-function listed({ specialists }: SpecialistFolder) {
-  const used = effective(specialists);
+/**
+ * Returns the specialists sorted by name, each with the file that overrides it. If names clash, the effective
+ * specialist comes first.
+ */
+function sortWithOverrides({ specialists }: SpecialistFolder) {
+  const effectiveByName = resolveSpecialists(specialists);
   return specialists
-    .map((specialist) => ({ ...specialist, overriddenBy: overrider(specialist, used.get(specialist.name)) }))
-    .sort((a, b) => order(a, b) || Number(a.overriddenBy !== null) - Number(b.overriddenBy !== null));
+    .map((specialist) => ({
+      ...specialist,
+      overriddenBy: overridingPath(specialist, effectiveByName.get(specialist.name)),
+    }))
+    .sort((a, b) => compareByName(a, b) || Number(a.overriddenBy !== null) - Number(b.overriddenBy !== null));
 }
 
-const overrider = (one: FiledSpecialist, used: FiledSpecialist = one): string | null =>
-  used.origin === one.origin ? null : used.path;
+const overridingPath = (specialist: LoadedSpecialist, winner: LoadedSpecialist = specialist): string | null =>
+  winner.origin === specialist.origin ? null : winner.path;
 
+/** Formats the output of `peer agents`. Pure. */
 export const describeAgents = (folder: SpecialistFolder, columns: number | null = null): string =>
-  table(
+  formatTable(
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
-    listed(folder).map((one) => [
-      one.overriddenBy === null ? one.name : `(${one.name})`,
-      one.model ?? 'default',
-      toolsText(one),
-      originText(one),
-      one.overriddenBy === null ? one.description : `overridden by ${one.overriddenBy}`,
+    sortWithOverrides(folder).map((specialist) => [
+      specialist.overriddenBy === null ? specialist.name : `(${specialist.name})`,
+      specialist.model ?? 'default',
+      toolsText(specialist),
+      originText(specialist),
+      specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
     { columns, optional: ['TOOLS', 'MODEL'] },
   );
 
-const toolsText = ({ tools, disallowedTools }: FiledSpecialist): string =>
+const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
   [tools?.join(',') ?? 'all', ...disallowedTools.map((tool) => `not ${tool}`)].join(',');
 
-/** Fields may be added, never renamed. `path` is null for built-in specialists. */
-export const agentsJson = (folder: SpecialistFolder): Printed['agents'] => ({
-  agents: listed(folder).map(({ name, description, model, tools, disallowedTools, origin, path, overriddenBy }) => ({
-    name,
-    description,
-    model,
-    tools,
-    disallowedTools,
-    origin,
-    path: origin === 'built-in' ? null : path,
-    overriddenBy,
-  })),
+/**
+ * Builds the output of `peer agents --json`. Fields may be added but never renamed. `path` is null for built-in
+ * specialists.
+ */
+export const agentsJson = (folder: SpecialistFolder): JsonOutput['agents'] => ({
+  agents: sortWithOverrides(folder).map(
+    ({ name, description, model, tools, disallowedTools, origin, path, overriddenBy }) => ({
+      name,
+      description,
+      model,
+      tools,
+      disallowedTools,
+      origin,
+      path: origin === 'built-in' ? null : path,
+      overriddenBy,
+    }),
+  ),
   problems: folder.problems,
-  warnings: doubtsIn(folder),
+  warnings: specialistWarningsOf(folder),
 });

@@ -1,83 +1,86 @@
-import { cutTo, printable } from '../../base/console-text.ts';
-import { type GroupName, grouped, headings, sharesOf } from '../../facts/groups.ts';
-import { shortNote } from '../../facts/short-note.ts';
+import { sanitizeLine, truncateToWidth } from '../../base/console-text.ts';
+import { allocateLines, type GroupName, groupHeadings, groupTasks } from '../../facts/groups.ts';
+import { taskStatusLabel } from '../../facts/short-note.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { type Names, partsOf } from '../../facts/task-text.ts';
-import { titlesOf } from '../../facts/titles.ts';
-import { whyItWaits } from '../../facts/why-it-waits.ts';
+import { type PeerNameLookup, splitQuestion } from '../../facts/task-text.ts';
+import { createTitleFormatter } from '../../facts/titles.ts';
+import { explainWait } from '../../facts/why-it-waits.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
-import { notesBelow } from './describe-tasks.ts';
-import { inParts, table } from './table.ts';
+import { taskFootnotes } from './describe-tasks.ts';
+import { formatTable, joinSections } from './table.ts';
 
-/** For tasks and the headings of their groups. `peer tasks` prints all. */
-const room = 40;
-/** Of the terminal's width, so that the note has room, too. */
-const titleShare = 0.5;
+/** Maximum number of lines for tasks and group headings. `peer tasks` lists all tasks. */
+const maxLines = 40;
+/** The fraction of the terminal's width for titles, which leaves room for the note column. */
+const titleWidthRatio = 0.5;
 
-/** The tasks as `peer status` prints them, in the same groups as on the live screen. `alerts` need a person too. Pure. */
+/**
+ * Formats the task list of `peer status`, grouped as on the live screen. `alerts` are listed under "Needs you". Pure.
+ */
 export function describeGroups(
   tasks: readonly TaskJson[],
-  nameOf: Names,
+  nameOf: PeerNameLookup,
   nowMs: number,
   columns: number | null,
   alerts: readonly string[] = [],
 ): string {
-  const alerted = alerts.map((text) => `  ${text}`);
-  const alone = alerts.length === 0 ? [] : [`${headings.person} ${alerts.length}`, ...alerted];
-  if (tasks.length === 0) return inParts(alone, ['no tasks yet: submit one with `peer submit`']);
-  const titleOf = titlesOf(tasks);
-  const groups = grouped(tasks, nowMs);
-  const shares = sharesOf(groups, room);
-  const shown = groups.flatMap((group, index) =>
-    group.tasks.slice(0, shares[index]).map((task) => ({ group: group.name, task })),
+  const alertLines = alerts.map((text) => `  ${text}`);
+  const alertsOnlySection = alerts.length === 0 ? [] : [`${groupHeadings.person} ${alerts.length}`, ...alertLines];
+  if (tasks.length === 0) return joinSections(alertsOnlySection, ['no tasks yet: submit one with `peer submit`']);
+  const titleOf = createTitleFormatter(tasks);
+  const groups = groupTasks(tasks, nowMs);
+  const rowsPerGroup = allocateLines(groups, maxLines);
+  const visibleTasks = groups.flatMap((group, index) =>
+    group.tasks.slice(0, rowsPerGroup[index]).map((task) => ({ group: group.name, task })),
   );
-  const titleWidth = columns === null ? Number.POSITIVE_INFINITY : Math.floor(columns * titleShare);
-  const rows = shown.map(({ group, task }) => [
+  const titleWidth = columns === null ? Number.POSITIVE_INFINITY : Math.floor(columns * titleWidthRatio);
+  const rows = visibleTasks.map(({ group, task }) => [
     task.id.slice(0, 8),
-    cutTo(printable(titleOf(task)), titleWidth),
-    (columns === null && isOpen(group) ? wholeNote(task) : null) ?? shortNote(task, group, nameOf, nowMs).text,
+    truncateToWidth(sanitizeLine(titleOf(task)), titleWidth),
+    (columns === null && isBlockedGroup(group) ? fullNote(task) : null) ??
+      taskStatusLabel(task, group, nameOf, nowMs).text,
   ]);
-  // One table, so that the columns of all groups are aligned.
-  const [, ...lines] = table(['', '', ''], rows, { columns }).split('\n');
-  const parts = groups.map(({ name, tasks: all }, index) => [
+  // Lay out all rows as one table, so that the columns align across groups.
+  const [, ...lines] = formatTable(['', '', ''], rows, { columns }).split('\n');
+  const sections = groups.map(({ name, tasks: groupTasks }, index) => [
     ...(name === 'person'
-      ? [`${headings[name]} ${all.length + alerts.length}`, ...alerted]
-      : [`${headings[name]} ${all.length}`]),
-    ...lines.splice(0, shares[index]),
+      ? [`${groupHeadings[name]} ${groupTasks.length + alerts.length}`, ...alertLines]
+      : [`${groupHeadings[name]} ${groupTasks.length}`]),
+    ...lines.splice(0, rowsPerGroup[index]),
   ]);
-  const open = shown.flatMap(({ group, task }) => (isOpen(group) ? [task] : []));
-  const below = columns === null ? [] : notesBelow(open);
-  const rest = groups.some((group, index) => group.tasks.length > (shares[index] ?? 0))
+  const blockedTasks = visibleTasks.flatMap(({ group, task }) => (isBlockedGroup(group) ? [task] : []));
+  const footnotes = columns === null ? [] : taskFootnotes(blockedTasks);
+  const truncationHint = groups.some((group, index) => group.tasks.length > (rowsPerGroup[index] ?? 0))
     ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
     : [];
-  return inParts(groups.some(({ name }) => name === 'person') ? [] : alone, ...parts, [
-    ...below,
-    ...helpFor(open, columns),
-    ...rest,
+  return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [
+    ...footnotes,
+    ...actionHints(blockedTasks, columns),
+    ...truncationHint,
   ]);
 }
 
-/** Whether its tasks may have a question, or a reason to wait. */
-const isOpen = (group: GroupName): boolean => group === 'person' || group === 'waiting';
+/** Whether tasks in this group can have a question or a wait reason. */
+const isBlockedGroup = (group: GroupName): boolean => group === 'person' || group === 'waiting';
 
-/** What has no room in the table of a terminal, and is below it there. */
-const wholeNote = (task: TaskJson): string | null =>
-  task.question === null ? whyItWaits(task) : `asks: ${partsOf(task.question).asked}`;
+/** Returns the task's full question or wait reason. On a terminal, this text goes below the table instead. */
+const fullNote = (task: TaskJson): string | null =>
+  task.question === null ? explainWait(task) : `asks: ${splitQuestion(task.question).asked}`;
 
-/** How to act on what needs a person. */
-function helpFor(tasks: readonly TaskJson[], columns: number | null): readonly string[] {
-  const asks = columns === null && tasks.some(({ status }) => status === 'needs-answer');
+/** Returns a hint about the commands for tasks that need the user. */
+function actionHints(tasks: readonly TaskJson[], columns: number | null): readonly string[] {
+  const showsAnswerHint = columns === null && tasks.some(({ status }) => status === 'needs-answer');
   const hasFailed = tasks.some(({ status }) => status === 'failed');
   const help = [
-    ...(asks ? ['`peer answer TASK TEXT` answers a question'] : []),
+    ...(showsAnswerHint ? ['`peer answer TASK TEXT` answers a question'] : []),
     ...(hasFailed ? ['`peer retry TASK` tries a failed one again'] : []),
   ];
   return help.length === 0 ? [] : [[...help, '`peer task TASK` says more'].join('; ')];
 }
 
-/** Whether a problem stops work until a person acts. These stand under "Needs you". */
+/** Whether a problem blocks work until the user acts. These problems are listed under "Needs you". */
 export const isAlert = ({ type }: PeersJson['problems'][number]): boolean =>
   type === 'watch' || type === 'sandbox-gone';
 
 export const alertsOf = ({ problems }: Pick<PeersJson, 'problems'>): readonly string[] =>
-  problems.filter(isAlert).map(({ text }) => printable(text));
+  problems.filter(isAlert).map(({ text }) => sanitizeLine(text));

@@ -1,33 +1,33 @@
-import { ago, counted, localTime, nameText, printable } from '../../base/console-text.ts';
-import { causeText, listed } from '../../facts/cause-text.ts';
+import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
+import { causeText, joinWords } from '../../facts/cause-text.ts';
 import type { PeerJson } from '../../facts/peer-json.ts';
-import { agentsText, isUncounted, lostText, versionsText } from '../../facts/peer-text.ts';
+import { agentsText, isCostUnknown, lostText, versionsText } from '../../facts/peer-text.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { costText, isForked, namesOf } from '../../facts/task-text.ts';
+import { costText, createNameLookup, isForked } from '../../facts/task-text.ts';
 import type { StatusJson } from '../../peer/control/json.ts';
-import { usdText } from '../../protocol/values/money.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
 import { quotaLine, watchLine } from './describe-watches.ts';
-import { inParts, table, wrapLines } from './table.ts';
+import { formatTable, joinSections, wrapLines } from './table.ts';
 
-/** What `peer status` prints. `columns` is the terminal's width, or null without a terminal. Pure. */
+/** Formats the output of `peer status`. `columns` is the terminal's width, or null without a terminal. Pure. */
 export function describeStatus(status: StatusJson, nowMs: number, columns: number | null = null): string {
-  const peers = table(
+  const peers = formatTable(
     ['PC', 'SPECIALTIES', 'LOAD', 'AGENT', 'TODAY', 'SEEN'],
     status.peers.map((peer) => [
-      `${nameText(peer.name)}${peer.self ? ' (here)' : ''}`,
+      `${sanitizeName(peer.name)}${peer.self ? ' (here)' : ''}`,
       peer.specialties.join(','),
       `${peer.running}/${peer.capacity}`,
       peer.unavailable === null ? (peer.executor ?? 'none') : describeUnavailable(peer.unavailable),
-      costText(isUncounted(peer) ? null : peer.spentTodayUsd),
-      peer.connected ? 'now' : `${ago(peer.lastSeenMs)} ago`,
+      costText(isCostUnknown(peer) ? null : peer.spentTodayUsd),
+      peer.connected ? 'now' : `${formatElapsed(peer.lastSeenMs)} ago`,
     ]),
     { columns, flexible: 'SPECIALTIES', optional: ['TODAY', 'SPECIALTIES'] },
   );
-  const lost = status.lost.map((peer) => `${nameText(peer.name)} was ${lostText(peer, nowMs)}, without a goodbye`);
-  const refused = status.refused.map(({ peer, reason }) => `refused ${peer.slice(-8)}: ${printable(reason)}`);
-  const text = inParts(
-    [`mesh ${nameText(status.mesh)}, ${counted(status.peers.length, 'PC')}`],
+  const lost = status.lost.map((peer) => `${sanitizeName(peer.name)} was ${lostText(peer, nowMs)}, without a goodbye`);
+  const refused = status.refused.map(({ peer, reason }) => `refused ${peer.slice(-8)}: ${sanitizeLine(reason)}`);
+  const text = joinSections(
+    [`mesh ${sanitizeName(status.mesh)}, ${pluralize(status.peers.length, 'PC')}`],
     [peers, ...lost, ...refused],
     problemNotes(status),
     versionNote(status),
@@ -36,20 +36,20 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     [...unavailableNotes(status.peers), ...noGitHubNotes(status.peers)],
     agentNotes(status.peers, nowMs),
     sandboxNote(status.peers),
-    twiceNote(status.tasks),
-    [describeGroups(status.tasks, namesOf(status), nowMs, columns, alertsOf(status))],
+    duplicateWorkNote(status.tasks),
+    [describeGroups(status.tasks, createNameLookup(status), nowMs, columns, alertsOf(status))],
   );
-  // The tables fit already.
+  // This only wraps the notes: the tables already fit.
   return wrapLines(text, columns);
 }
 
-/** Says if the peer of this PC is not running, or explains why it sees no others. */
+/** Reports that the local peer is not running, lists its problems, or explains why it sees no other peers. */
 function problemNotes({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
   if (peers.every(({ self }) => !self)) return ['the peer of this PC is not running: `peer start` starts it'];
-  const others = problems.filter((problem) => !isAlert(problem));
-  if (others.length > 0) return others.map(({ text }) => `problem: ${printable(text)}`);
+  const nonAlerts = problems.filter((problem) => !isAlert(problem));
+  if (nonAlerts.length > 0) return nonAlerts.map(({ text }) => `problem: ${sanitizeLine(text)}`);
   if (peers.length > 1 || lost.length > 0) return [];
-  const hasMetOthers = Object.keys(names).some((one) => one !== peer);
+  const hasMetOthers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasMetOthers
     ? ['no other PC of this mesh is connected: `peer start` starts the peer there']
     : ['no other peer found: `peer invite` prints the code that lets another PC join'];
@@ -57,38 +57,38 @@ function problemNotes({ problems, peer, peers, names, lost }: StatusJson): reado
 
 function versionNote({ versions, names }: StatusJson): readonly string[] {
   const text = versionsText(versions, names);
-  return text === null ? [] : [`versions: ${printable(text)}`];
+  return text === null ? [] : [`versions: ${sanitizeLine(text)}`];
 }
 
 const describeUnavailable = ({ until, why }: NonNullable<PeerJson['unavailable']>): string =>
-  `${why.code === 'paused' ? 'paused' : 'unavailable'}${until === null ? '' : ` until ${localTime(until)}`}`;
+  `${why.code === 'paused' ? 'paused' : 'unavailable'}${until === null ? '' : ` until ${formatLocalTime(until)}`}`;
 
-/** Below the table, which has no room for reasons and fixes. */
+/** Explains why each unavailable PC is unavailable. The table has no room for the reason and the fix. */
 const unavailableNotes = (peers: StatusJson['peers']): readonly string[] =>
   peers.flatMap(({ name, unavailable }) =>
     unavailable === null
       ? []
-      : [`${nameText(name)} is unavailable: ${printable(causeText(unavailable.why, null, null))}`],
+      : [`${sanitizeName(name)} is unavailable: ${sanitizeLine(causeText(unavailable.why, null, null))}`],
   );
 
-/** One line for all PCs with the same reason: often, a person uses no GitHub at all. */
+/** Lists the PCs without GitHub access, one line per reason. Often no PC uses GitHub, so all share one reason. */
 function noGitHubNotes(peers: StatusJson['peers']): readonly string[] {
-  const reasons = Map.groupBy(peers, ({ noGitHub }) => noGitHub?.reason);
-  return [...reasons.values()].flatMap((some) => {
-    const why = some[0]?.noGitHub?.why;
-    if (why === undefined) return [];
-    const names = listed(
-      some.map(({ name }) => nameText(name)),
+  const peersByReason = Map.groupBy(peers, ({ noGitHub }) => noGitHub?.reason);
+  return [...peersByReason.values()].flatMap((group) => {
+    const cause = group[0]?.noGitHub?.why;
+    if (cause === undefined) return [];
+    const names = joinWords(
+      group.map(({ name }) => sanitizeName(name)),
       'and',
     );
-    return [`${names} cannot do tasks from GitHub: ${printable(causeText(why, null, null, some.length === 1))}`];
+    return [`${names} cannot do tasks from GitHub: ${sanitizeLine(causeText(cause, null, null, group.length === 1))}`];
   });
 }
 
 const agentNotes = (peers: StatusJson['peers'], nowMs: number): readonly string[] =>
   peers
     .filter(({ agents }) => agents.length > 1)
-    .map((peer) => `agents of ${nameText(peer.name)}: ${printable(agentsText(peer, nowMs))}`);
+    .map((peer) => `agents of ${sanitizeName(peer.name)}: ${sanitizeLine(agentsText(peer, nowMs))}`);
 
 const watchNotes = ({ watches, rateLimit }: StatusJson): readonly string[] => [
   ...watches.map((watch) => `watching ${watchLine(watch)}`),
@@ -98,20 +98,22 @@ const watchNotes = ({ watches, rateLimit }: StatusJson): readonly string[] => [
 /** Omitted if no agent has reported a cost and no budget is set. */
 function spendNote({ hereUsd, meshUsd, dailyBudgetUsd, meshDailyBudgetUsd }: StatusJson['spend']): readonly string[] {
   if (meshUsd === 0 && dailyBudgetUsd === null && meshDailyBudgetUsd === null) return [];
-  const mesh = usdText(meshUsd, meshDailyBudgetUsd);
-  return [`spent today (UTC): ${mesh} in the mesh, ${usdText(hereUsd, dailyBudgetUsd)} here`];
+  const mesh = formatUsd(meshUsd, meshDailyBudgetUsd);
+  return [`spent today (UTC): ${mesh} in the mesh, ${formatUsd(hereUsd, dailyBudgetUsd)} here`];
 }
 
 function sandboxNote(peers: StatusJson['peers']): readonly string[] {
-  const open = peers.filter(({ executor, sandbox }) => executor !== null && sandbox === null).map(({ name }) => name);
-  if (open.length === 0) return [];
+  const unsandboxedNames = peers
+    .filter(({ executor, sandbox }) => executor !== null && sandbox === null)
+    .map(({ name }) => name);
+  if (unsandboxedNames.length === 0) return [];
   return [
-    `no sandbox on ${open.join(', ')}: agents there can read all your files; run \`peer doctor\` there for the fix`,
+    `no sandbox on ${unsandboxedNames.join(', ')}: agents there can read all your files; run \`peer doctor\` there for the fix`,
   ];
 }
 
-/** Two PCs, or an adopted task: warns, because two peers may then work on one task. */
-function twiceNote(tasks: readonly TaskJson[]): readonly string[] {
+/** Warns that two peers may be working on the same task, which can happen in a two-PC mesh or after an adoption. */
+function duplicateWorkNote(tasks: readonly TaskJson[]): readonly string[] {
   const count = tasks.filter(isForked).length;
   return count === 0 ? [] : [`a disconnected PC may also be working on ${count} of these tasks`];
 }

@@ -1,103 +1,106 @@
-import { fullTime, localTime, printable } from '../../base/console-text.ts';
+import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { causeText } from '../../facts/cause-text.ts';
-import { type Fact, taskFacts } from '../../facts/task-facts.ts';
+import { type DetailRow, taskDetails } from '../../facts/task-facts.ts';
 import type { BidJson, TaskJson } from '../../facts/task-json.ts';
 import {
   costText,
-  endingText,
-  type Names,
+  displayHistory,
+  failureText,
   outcomeText,
-  partsOf,
+  type PeerNameLookup,
   peersText,
+  splitQuestion,
   statusWord,
   submitterText,
   triggerText,
-  whatHappened,
 } from '../../facts/task-text.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { inParts, table, wrapLines } from './table.ts';
+import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
- * What `peer task` prints: first what happened and what to do. `others` are searched for follow-ups on its pull request.
- * `isVerbose` adds how the mesh has placed and saved it. Pure.
+ * Formats the output of `peer task`, starting with the outcome and the next step. `allTasks` is searched for follow-ups
+ * on the task's pull request. `isVerbose` adds bids, checkpoints and electors. Pure.
  */
 export function describeTask(
   task: TaskJson,
-  nameOf: Names,
+  nameOf: PeerNameLookup,
   columns: number | null = null,
-  others: readonly TaskJson[] = [],
+  allTasks: readonly TaskJson[] = [],
   isVerbose = true,
 ): string {
-  const reason = endingText(task);
-  const facts = [
-    ...saidFacts(task),
-    ...taskFacts(task, nameOf),
-    workFact(task),
-    ...recordFacts(task, nameOf, isVerbose),
+  const reason = failureText(task);
+  const details = [
+    ...agentMessageRows(task),
+    ...taskDetails(task, nameOf),
+    savedWorkRow(task),
+    ...submissionRows(task, nameOf, isVerbose),
   ];
   const tableOf = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
-    rows.length === 0 ? [] : [table(head, rows, { columns, overflow: 'wrap' })];
-  const fitted = (indent: number) => (line: string) => wrapLines(printable(line), columns, indent);
-  return inParts(
-    [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(fitted(0)),
-    facts.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(fitted(11)),
+    rows.length === 0 ? [] : [formatTable(head, rows, { columns, overflow: 'wrap' })];
+  const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
+  return joinSections(
+    [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(
+      wrapWithIndent(0),
+    ),
+    details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
     tableOf(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
-    tableOf(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, others, nameOf)),
+    tableOf(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
     tableOf(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
     tableOf(['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''], isVerbose ? task.attempts.flatMap(checkpointRows(task)) : []),
-    withoutReasons(task)
+    historyWithoutReasons(task)
       .filter(({ event }) => isVerbose || (event !== 'checkpoint' && event !== 'moved'))
-      .map(({ at, event, detail }) => `${exactTimeIn(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
-      .map(fitted(25)),
+      .map(({ at, event, detail }) => `${formatExactTaskTime(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
+      .map(wrapWithIndent(25)),
   );
 }
 
-/** The table of the attempts has their reasons. */
-const withoutReasons = (task: TaskJson): TaskJson['history'] =>
-  whatHappened(task).map((one) => {
-    const reason = one.event === 'ended' ? task.attempts.find(({ number }) => number === one.attempt)?.reason : null;
-    return reason == null ? one : { ...one, detail: one.detail.replace(`: ${reason}`, '') };
+/** Returns the history without the attempts' end reasons, which the attempt table already shows. */
+const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
+  displayHistory(task).map((entry) => {
+    const reason =
+      entry.event === 'ended' ? task.attempts.find(({ number }) => number === entry.attempt)?.reason : null;
+    return reason == null ? entry : { ...entry, detail: entry.detail.replace(`: ${reason}`, '') };
   });
 
-/** On this PC's clock: `07:30:00`, or `Jun 08 07:30` if it was not on the day on which the task was submitted. */
-function timeIn({ createdAt }: TaskJson, at: string): string {
+/** Formats a local time: `07:30:00` on the day that the task was submitted, otherwise `Jun 08 07:30`. */
+function formatTaskTime({ createdAt }: TaskJson, at: string): string {
   const [moment, start] = [new Date(at), new Date(createdAt)];
   const isSameDay = moment.toDateString() === start.toDateString();
-  return isSameDay ? moment.toTimeString().slice(0, 8) : localTime(at, start.getTime());
+  return isSameDay ? moment.toTimeString().slice(0, 8) : formatLocalTime(at, start.getTime());
 }
 
-/** The same with milliseconds, `07:30:00.123`: much happens at once. */
-const exactTimeIn = (task: TaskJson, at: string): string =>
-  timeIn(task, at).replace(/:\d\d:\d\d$/, `$&${at.slice(19, 23)}`);
+/** Like `formatTaskTime`, with milliseconds (`07:30:00.123`), because many events fall within one second. */
+const formatExactTaskTime = (task: TaskJson, at: string): string =>
+  formatTaskTime(task, at).replace(/:\d\d:\d\d$/, `$&${at.slice(19, 23)}`);
 
-/** What the agent said before its question. */
-const saidFacts = ({ question, answered }: TaskJson): readonly Fact[] =>
-  partsOf(question ?? answered ?? '').said.map((line, index) => [index === 0 ? 'said' : '', line]);
+/** Returns the rows for the agent's message that preceded its question. */
+const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
+  splitQuestion(question ?? answered ?? '').said.map((line, index) => [index === 0 ? 'said' : '', line]);
 
-function workFact({ id, status, attempts, keptWork }: TaskJson): Fact {
+function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
   const isSaved = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
-  const short = id.slice(0, 8);
-  const how = `\`peer diff ${short}\` shows it; \`peer checkout ${short}\` brings it into your clone`;
-  return ['work', isSaved || keptWork !== null || status === 'in-review' ? how : null];
+  const shortId = id.slice(0, 8);
+  const hint = `\`peer diff ${shortId}\` shows it; \`peer checkout ${shortId}\` brings it into your clone`;
+  return ['work', isSaved || keptWork !== null || status === 'in-review' ? hint : null];
 }
 
-/** What was submitted, and who keeps it. */
-function recordFacts(task: TaskJson, nameOf: Names, isVerbose: boolean): readonly Fact[] {
+/** Returns the rows about the submission and the PCs that store the task. */
+function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {
   const { key, round, createdAt, trigger, requires, requiresExplicit, requiresReason } = task;
-  const facts: readonly Fact[] = [
+  const details: readonly DetailRow[] = [
     ['key', `${key}${round > 1 ? ` round ${round}` : ''}`],
-    ['submitted', `${fullTime(createdAt)} by ${submitterText(task, nameOf)}`],
-    ['started', trigger && `by a ${triggerText(task)}, ${fullTime(trigger.at)}`],
+    ['submitted', `${formatDateTime(createdAt)} by ${submitterText(task, nameOf)}`],
+    ['started', trigger && `by a ${triggerText(task)}, ${formatDateTime(trigger.at)}`],
   ];
   if (task.pruned === true)
     return [
-      ...facts,
+      ...details,
       ['attempts', `${task.attempt}`],
       ['details', 'removed, because the task ended more than 30 days ago'],
     ];
   return [
-    ...facts,
-    // What was inferred from the issue is only a preference: any PC may take the task.
+    ...details,
+    // Specialties inferred from the issue are only a preference: any PC may take the task.
     [
       requiresExplicit || requires.length === 0 ? 'requires' : 'prefers',
       `${requires.join(', ') || 'nothing'} (${requiresReason})`,
@@ -108,26 +111,32 @@ function recordFacts(task: TaskJson, nameOf: Names, isVerbose: boolean): readonl
 
 type Attempt = TaskJson['attempts'][number];
 
-const attemptRow = (task: TaskJson, nameOf: Names) => (attempt: Attempt) => [
+const attemptRow = (task: TaskJson, nameOf: PeerNameLookup) => (attempt: Attempt) => [
   String(attempt.number),
   nameOf(attempt.worker),
   outcomeText(attempt, task) ?? 'running',
   costText(attempt.costUsd),
-  // The first line of the output says it.
+  // Omit a reason that the first line of the output already shows.
   attempt.reason === task.reason ? '' : (attempt.reason ?? ''),
 ];
 
-/** All checkpoints; the next attempt continues from the last one. */
+/** Returns a row for each checkpoint of an attempt. The next attempt continues from the last checkpoint. */
 const checkpointRows =
   (task: TaskJson) =>
   ({ number: attempt, checkpoints }: Attempt): readonly (readonly string[])[] =>
     checkpoints.map(({ number, at, commit, finished }) => [
-      ...[String(attempt), String(number ?? '-'), timeIn(task, at), commit.slice(0, 10), finished ? 'finished' : ''],
+      ...[
+        String(attempt),
+        String(number ?? '-'),
+        formatTaskTime(task, at),
+        commit.slice(0, 10),
+        finished ? 'finished' : '',
+      ],
     ]);
 
-/** The oldest first. */
-function followUpRows(first: TaskJson, tasks: readonly TaskJson[], nameOf: Names) {
-  const { repository, result, createdAt } = first;
+/** Returns a row for each follow-up on the task's pull request, oldest first. */
+function followUpRows(originalTask: TaskJson, tasks: readonly TaskJson[], nameOf: PeerNameLookup) {
+  const { repository, result, createdAt } = originalTask;
   const number = result?.pullRequest?.number;
   if (number === undefined) return [];
   const [owner = '', name = ''] = repository.split('/');
@@ -138,7 +147,7 @@ function followUpRows(first: TaskJson, tasks: readonly TaskJson[], nameOf: Names
     .map((task) => [
       ...[
         task.id.slice(0, 8),
-        timeIn(first, task.createdAt),
+        formatTaskTime(originalTask, task.createdAt),
         task.result ? 'done' : statusWord(task),
         nameOf(task.worker),
         task.title,
@@ -147,21 +156,21 @@ function followUpRows(first: TaskJson, tasks: readonly TaskJson[], nameOf: Names
 }
 
 const bidRow =
-  (nameOf: Names) =>
+  (nameOf: PeerNameLookup) =>
   ({ peer, score, parts, decline }: BidJson) =>
     decline === null
-      ? [nameOf(peer), score.toFixed(2), partsText(parts)]
-      : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline.until, localTime)}`];
+      ? [nameOf(peer), score.toFixed(2), formatScoreBreakdown(parts)]
+      : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline.until, formatLocalTime)}`];
 
-/** The same names as in docs/protocol.md. */
-const partNames: Readonly<Record<string, string>> = {
+/** Labels for the components of a bid's score, matching docs/protocol.md. */
+const scoreLabels: Readonly<Record<string, string>> = {
   specialty: 'specialty',
   freeSlots: 'free slots',
   warm: 'warm clone',
   success: 'past success',
 };
 
-const partsText = (parts: BidJson['parts']): string =>
+const formatScoreBreakdown = (parts: BidJson['parts']): string =>
   Object.entries(parts)
-    .map(([part, value]) => `${partNames[part] ?? part} ${value.toFixed(2)}`)
+    .map(([part, value]) => `${scoreLabels[part] ?? part} ${value.toFixed(2)}`)
     .join(', ');

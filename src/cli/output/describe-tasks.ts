@@ -1,46 +1,46 @@
-import { ago, printable } from '../../base/console-text.ts';
+import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import {
-  answerText,
-  laterText,
-  type Names,
-  partsOf,
-  pullFate,
+  answerHint,
+  nextRoundText,
+  type PeerNameLookup,
+  pullStateText,
+  splitQuestion,
   statusWord,
   triggerText,
 } from '../../facts/task-text.ts';
-import { titlesOf } from '../../facts/titles.ts';
-import { waitText, whyItWaits } from '../../facts/why-it-waits.ts';
-import { inParts, table, wrapLines } from './table.ts';
+import { createTitleFormatter } from '../../facts/titles.ts';
+import { explainWait, waitText } from '../../facts/why-it-waits.ts';
+import { formatTable, joinSections, wrapLines } from './table.ts';
 
-/** What `peer tasks` prints. Pure. */
+/** Formats the output of `peer tasks`. Pure. */
 export function describeTasks(
   tasks: readonly TaskJson[],
-  nameOf: Names,
+  nameOf: PeerNameLookup,
   nowMs: number,
   columns: number | null = null,
 ): string {
   if (tasks.length === 0) return 'no tasks yet: submit one with `peer submit`';
-  const titleOf = titlesOf(tasks);
+  const titleOf = createTitleFormatter(tasks);
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
   const rows = tasks.map((task) => [
     task.id.slice(0, 8),
-    endWord(task),
+    stateLabel(task),
     nameOf(task.state === 'open' ? null : task.worker),
     String(task.attempt),
-    ago(nowMs - Date.parse(task.createdAt)),
-    printable(titleOf(task)),
+    formatElapsed(nowMs - Date.parse(task.createdAt)),
+    sanitizeLine(titleOf(task)),
     outcomeText(task),
     ...(hasTriggers ? [triggerText(task) ?? ''] : []),
   ]);
   const head = ['TASK', 'STATE', 'WORKER', 'ATTEMPT', 'AGE', 'TITLE', 'RESULT', ...(hasTriggers ? ['STARTED BY'] : [])];
   const optional = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
-  const list = table(head, rows, { columns, flexible: 'TITLE', optional, below: 'RESULT' });
-  return wrapLines(inParts([list], notesBelow(tasks)), columns);
+  const list = formatTable(head, rows, { columns, flexible: 'TITLE', optional, below: 'RESULT' });
+  return wrapLines(joinSections([list], taskFootnotes(tasks)), columns);
 }
 
-/** The task's state, and whether its result was tested. */
-function endWord(task: TaskJson): string {
+/** Returns the STATE cell: the task's status, and whether its result was tested and reviewed. */
+function stateLabel(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   const { verified, secondLook } = task.result;
   if (verified === null) return 'done, not tested';
@@ -49,30 +49,31 @@ function endWord(task: TaskJson): string {
 
 function outcomeText(task: TaskJson): string {
   const { branch, branchState = '', pullRequest: pull } = task.result ?? {};
-  const made = pull == null ? branch && `${branch} ${branchState}` : `PR #${pull.number} ${pullFate(pull)}`;
-  return [made?.trim(), laterText(task)].filter(Boolean).join(', ');
+  const resultLabel = pull == null ? branch && `${branch} ${branchState}` : `PR #${pull.number} ${pullStateText(pull)}`;
+  return [resultLabel?.trim(), nextRoundText(task)].filter(Boolean).join(', ');
 }
 
-const mostNamed = 3;
+const maxListedIds = 3;
 
-/** Below a table that has no room for them: each question, and each reason that tasks wait. */
-export const notesBelow = (tasks: readonly TaskJson[]): readonly string[] => [
+/** Returns the notes below a task table: each open question and each wait reason. The table has no room for them. */
+export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => [
   ...tasks.flatMap((task) =>
     task.question === null
       ? []
-      : [`${idOf(task)} asks: ${printable(partsOf(task.question).asked)}; ${answerText(task)}`],
+      : [`${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).asked)}; ${answerHint(task)}`],
   ),
   ...waitingNotes(tasks),
 ];
 
 function waitingNotes(tasks: readonly TaskJson[]): readonly string[] {
-  const reasons = Map.groupBy(tasks, (task) => task.waiting && `${statusWord(task)}: ${waitText(task.waiting)}`);
-  reasons.delete(null);
-  return [...reasons].map(([reason, all]) => {
-    const [first] = all;
-    if (first !== undefined && all.length === 1) return `${idOf(first)} ${statusWord(first)}: ${whyItWaits(first)}`;
-    return `${all.length <= mostNamed ? all.map(idOf).join(', ') : `${all.length} tasks`} ${reason}`;
+  const tasksByReason = Map.groupBy(tasks, (task) => task.waiting && `${statusWord(task)}: ${waitText(task.waiting)}`);
+  tasksByReason.delete(null);
+  return [...tasksByReason].map(([reason, waitingTasks]) => {
+    const [first] = waitingTasks;
+    if (first !== undefined && waitingTasks.length === 1)
+      return `${shortIdOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
+    return `${waitingTasks.length <= maxListedIds ? waitingTasks.map(shortIdOf).join(', ') : `${waitingTasks.length} tasks`} ${reason}`;
   });
 }
 
-const idOf = ({ id }: TaskJson): string => id.slice(0, 8);
+const shortIdOf = ({ id }: TaskJson): string => id.slice(0, 8);

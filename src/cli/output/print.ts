@@ -1,11 +1,11 @@
 import type { Context } from '../context.ts';
-import type { Printed } from './printed.ts';
+import type { JsonOutput } from './printed.ts';
 import { wrapLines } from './table.ts';
 
-/** Prints the answer of a command: as data with `--json`, otherwise as text. */
-export const print = <Command extends keyof Printed>(
+/** Prints a command's result: `data` as JSON with `--json`, otherwise `text`. */
+export const print = <Command extends keyof JsonOutput>(
   { out, columns }: Context,
   json: boolean | undefined,
-  data: Printed[Command],
+  data: JsonOutput[Command],
   text: string,
 ): void => out(json === true ? JSON.stringify(data) : wrapLines(text, columns));

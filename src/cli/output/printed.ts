@@ -1,35 +1,36 @@
 import { z } from 'zod';
-import { membersSchema, removedSchema } from '../../daemon/mesh/routes.ts';
+import { membersSchema, removalResultSchema } from '../../daemon/mesh/routes.ts';
 
-const problem = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
+const problemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 
-const serviceStatus = z.object({
+const serviceStatusSchema = z.object({
   installed: z.boolean(),
-  /** The service runs, and its peer answers. */
+  /** Whether the service is running and its peer responds. */
   running: z.boolean(),
   pid: z.int().nullable(),
-  /** What runs its tasks. */
+  /** The agent that runs the peer's tasks. */
   agent: z.string().nullable(),
-  /** When the peer starts by itself: with the PC, or once you log in. */
+  /** When the service starts automatically. */
   startsAt: z.enum(['boot', 'login']).nullable(),
-  /** The command that shows its log. */
+  /** The command that shows the service's log. */
   logs: z.string().nullable(),
 });
 
 /**
- * What commands print with `--json`, except answers of the control API, which they print as they are. Scripts rely on
- * these: fields may be added but never renamed. Commands import only the type, so that they need not load the schemas.
+ * Schemas of the `--json` output of commands, except for control API responses, which are printed unchanged. Scripts
+ * rely on this output: fields may be added but never renamed. Commands import only the type, to avoid loading the
+ * schemas.
  */
-export const printedSchemas = {
+export const jsonOutputSchemas = {
   init: z.object({ mesh: z.string(), peer: z.string() }),
-  /** `until`: the end of a code that works once. Null for one that contains the key. */
+  /** `until` is the expiry time of a single-use code. It is null for a code that contains the mesh key. */
   invite: z.object({ mesh: z.string(), code: z.string(), until: z.string().nullable() }),
-  /** `already`: this PC was in the mesh before. */
+  /** `already` is true if this PC was already a member. */
   join: z.object({ mesh: z.string(), already: z.boolean() }),
   members: membersSchema,
   /** `removed` is null if only the key was changed. */
-  remove: removedSchema,
-  /** `until`: when the pause ends by itself. */
+  remove: removalResultSchema,
+  /** `until` is the time at which the pause expires. */
   pause: z.object({ paused: z.literal(true), until: z.string().optional() }),
   resume: z.object({ paused: z.literal(false) }),
   stop: z.object({ stopped: z.literal(true), pid: z.int() }),
@@ -39,7 +40,9 @@ export const printedSchemas = {
     hash: z.string(),
     result: z.enum(['current', 'updated', 'at-next-start']),
   }),
-  /** `state` is null if the version of that PC is too old to take part. `off`: names of PCs that follow later. */
+  /**
+   * `state` is null if that PC's version is too old for mesh updates. `off` names the offline PCs, which update later.
+   */
   'update --all': z.object({
     version: z.string(),
     hash: z.string(),
@@ -54,7 +57,7 @@ export const printedSchemas = {
   }),
   restart: z.object({ pid: z.int(), version: z.string() }),
   'status --check': z.object({ running: z.literal(true), name: z.string() }),
-  /** `url` signs one device in. */
+  /** `url` signs in one device. */
   'status --link': z.object({ url: z.string() }),
   submit: z.object({
     id: z.string(),
@@ -62,11 +65,11 @@ export const printedSchemas = {
     state: z.string(),
     stalled: z.string().nullable(),
     electors: z.array(z.string()).readonly(),
-    /** The `type` of the answer to `POST /api/tasks`, or to a retry. */
+    /** The `type` of the response to `POST /api/tasks`, or to a retry. */
     reply: z.enum(['submitted', 'existing', 'pending', 'noted', 'note-pending']),
     pending: z.object({ stored: z.int(), electors: z.int() }).optional(),
   }),
-  /** One line for each event, and the whole task last. An agent's `progress` has `text` and `costUsd`. */
+  /** One line per event, followed by the whole task. An agent's `progress` event has `text` and `costUsd`. */
   'submit --follow': z.object({
     id: z.string(),
     event: z.string(),
@@ -77,7 +80,7 @@ export const printedSchemas = {
     text: z.string().optional(),
     costUsd: z.number().nullable().optional(),
   }),
-  /** `times`: when lines of `text` were written, counted from 0. Each time holds until the next. */
+  /** `times` maps 0-based line numbers of `text` to timestamps. Each timestamp applies until the next entry. */
   logs: z.object({
     attempt: z.int(),
     text: z.string(),
@@ -85,7 +88,10 @@ export const printedSchemas = {
   }),
   /** `at`: when the work was saved or published. `base` is null if it is the parent of `commit`. */
   diff: z.object({ id: z.string(), base: z.string().nullable(), commit: z.string(), at: z.string(), diff: z.string() }),
-  /** `branch` is null if a task was taken before it saved anything. `resume`: the command that continues its conversation. */
+  /**
+   * `branch` is null if the user took over the task before it saved any work. `resume` is the command that continues
+   * the agent's conversation.
+   */
   checkout: z.object({
     id: z.string(),
     branch: z.string().nullable(),
@@ -114,7 +120,7 @@ export const printedSchemas = {
     checks: z
       .array(z.object({ name: z.string(), state: z.enum(['good', 'warning', 'bad']), detail: z.string() }))
       .readonly(),
-    /** With `--repo`: lines for config.json that would fix what has failed. */
+    /** With `--repo`: lines for config.json that would fix the failed checks. */
     settings: z.array(z.string()).readonly().exactOptional(),
   }),
   agents: z.object({
@@ -133,12 +139,14 @@ export const printedSchemas = {
         }),
       )
       .readonly(),
-    problems: z.array(problem).readonly(),
-    warnings: z.array(problem).readonly(),
+    problems: z.array(problemSchema).readonly(),
+    warnings: z.array(problemSchema).readonly(),
   }),
-  'service install': serviceStatus,
-  'service status': serviceStatus,
-  'service restart': serviceStatus,
+  'service install': serviceStatusSchema,
+  'service status': serviceStatusSchema,
+  'service restart': serviceStatusSchema,
   'service uninstall': z.object({ removed: z.boolean(), stateFolder: z.string() }),
 };
-export type Printed = { readonly [Command in keyof typeof printedSchemas]: z.input<(typeof printedSchemas)[Command]> };
+export type JsonOutput = {
+  readonly [Command in keyof typeof jsonOutputSchemas]: z.input<(typeof jsonOutputSchemas)[Command]>;
+};

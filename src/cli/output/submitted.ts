@@ -1,11 +1,11 @@
 import { CliError, type ExitCode, ExitCodes } from '../../base/exit.ts';
-import { subjectOf } from '../../facts/follow-ups.ts';
+import { taskSubjectOf } from '../../facts/follow-ups.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { resultText } from '../../facts/task-text.ts';
-import { whyItWaits } from '../../facts/why-it-waits.ts';
+import { explainWait } from '../../facts/why-it-waits.ts';
 import type { Submitted } from '../../peer/control/client.ts';
 import type { Context } from '../context.ts';
-import type { Printed } from './printed.ts';
+import type { JsonOutput } from './printed.ts';
 import { wrapLines } from './table.ts';
 import { taskName, titleText } from './task-name.ts';
 
@@ -15,10 +15,15 @@ interface Flags {
 }
 
 /**
- * Prints the reply to a submission. `how` says in a word or two what the person has done. Returns the task to follow, or
- * null if there is nothing to follow.
+ * Prints the reply to a submission. `actionText` describes what the user did, such as `submitted`. Returns the task to
+ * follow, or null if there is none.
  */
-export function printSubmitted(context: Context, reply: Submitted, flags: Flags, how = 'submitted'): TaskJson | null {
+export function printSubmitted(
+  context: Context,
+  reply: Submitted,
+  flags: Flags,
+  actionText = 'submitted',
+): TaskJson | null {
   const { view: task } = reply;
   if (reply.type === 'refused') throw new CliError(ExitCodes.failed, `not submitted: ${reply.reason}`);
   if (task === undefined) {
@@ -28,16 +33,18 @@ export function printSubmitted(context: Context, reply: Submitted, flags: Flags,
   if (flags.json === true) context.out(submissionJson(task, reply));
   switch (reply.type) {
     case 'submitted':
-      return printOpen(context, task, how, flags);
+      return printOpenTask(context, task, actionText, flags);
     case 'existing':
-      return reply.ended ? printEnded(context, task, flags) : printOpen(context, task, 'already submitted', flags);
+      return reply.ended
+        ? printEndedTask(context, task, flags)
+        : printOpenTask(context, task, 'already submitted', flags);
     case 'noted':
-      return printOpen(context, task, 'passed on to the agent', flags);
+      return printOpenTask(context, task, 'passed on to the agent', flags);
     case 'note-pending': {
-      const why = 'the PC that leads the task has not answered, perhaps because it runs an older version';
+      const explanation = 'the PC that leads the task has not answered, perhaps because it runs an older version';
       throw new CliError(
         ExitCodes.failed,
-        `${why}: the words are passed on once it does, if this peer is running then`,
+        `${explanation}: the words are passed on once it does, if this peer is running then`,
       );
     }
     case 'pending':
@@ -48,27 +55,27 @@ export function printSubmitted(context: Context, reply: Submitted, flags: Flags,
   }
 }
 
-function printOpen(context: Context, task: TaskJson, how: string, { follow, json }: Flags): TaskJson | null {
-  const short = task.id.slice(0, 8);
-  if (json !== true && follow === true) context.out(`${how} ${short}: ${nameOf(task)}`);
+function printOpenTask(context: Context, task: TaskJson, actionText: string, { follow, json }: Flags): TaskJson | null {
+  const shortId = task.id.slice(0, 8);
+  if (json !== true && follow === true) context.out(`${actionText} ${shortId}: ${taskLabel(task)}`);
   if (json !== true && follow !== true) {
-    // Only the id goes to stdout, for scripts. Every command accepts the short one.
-    context.out(short);
-    context.err(`${how}: ${nameOf(task)}; \`peer task ${short}\` shows its state`);
-    const why = whyItWaits(task);
-    if (why !== null) context.err(`note: the task waits: ${why}`);
+    // Only the id goes to stdout, for scripts. Every command accepts the short id.
+    context.out(shortId);
+    context.err(`${actionText}: ${taskLabel(task)}; \`peer task ${shortId}\` shows its state`);
+    const waitReason = explainWait(task);
+    if (waitReason !== null) context.err(`note: the task waits: ${waitReason}`);
   }
   return follow === true ? task : null;
 }
 
-/** `Fix the greeting (acme/widgets#7)` */
-const nameOf = (task: TaskJson): string =>
-  titleText(task.title) + (task.key.startsWith('prompt:') ? '' : ` (${subjectOf(task)})`);
+/** Formats a label such as `Fix the greeting (acme/widgets#7)`. */
+const taskLabel = (task: TaskJson): string =>
+  titleText(task.title) + (task.key.startsWith('prompt:') ? '' : ` (${taskSubjectOf(task)})`);
 
-function printEnded(context: Context, task: TaskJson, { follow, json }: Flags): null {
-  const how = task.reason ?? resultText(task);
+function printEndedTask(context: Context, task: TaskJson, { follow, json }: Flags): null {
+  const outcome = task.reason ?? resultText(task);
   if (json !== true) {
-    const text = `${task.id.slice(0, 8)} has ended, ${task.state}: ${how} (submit it again with --again)`;
+    const text = `${task.id.slice(0, 8)} has ended, ${task.state}: ${outcome} (submit it again with --again)`;
     context.out(wrapLines(text, context.columns));
   } else if (follow === true) {
     context.out(JSON.stringify(task));
@@ -96,5 +103,5 @@ function submissionJson(
     electors: electors.map(({ peer }) => peer),
     reply: reply.type,
     ...pending,
-  } satisfies Printed['submit']);
+  } satisfies JsonOutput['submit']);
 }

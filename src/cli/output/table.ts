@@ -1,152 +1,173 @@
 import { stripVTControlCharacters } from 'node:util';
-import { cutTo, faint, printable, widthOf } from '../../base/console-text.ts';
+import { dim, sanitizeLine, truncateToWidth, widthOf } from '../../base/console-text.ts';
 
-/** Puts an empty line between the parts, and leaves out parts without lines. */
-export const inParts = (...parts: readonly (readonly string[])[]): string =>
-  parts.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n');
+/** Joins sections with a blank line between them. Skips empty sections. */
+export const joinSections = (...sections: readonly (readonly string[])[]): string =>
+  sections.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n');
 
-/** How a table adapts to a terminal. */
-export interface Fit {
-  /** The terminal's width in characters; null if the output is not a terminal: then nothing is cut. */
+/** Options for fitting a table to the terminal. */
+export interface TableOptions {
+  /** The terminal's width in characters. Null if the output is not a terminal, which disables truncation. */
   readonly columns: number | null;
   /** The heading of the column that shrinks first (default: the last one). */
   readonly flexible?: string;
-  /** `wrap` continues the flexible column on further lines instead of cutting it. */
+  /** `wrap` continues the flexible column on more lines instead of truncating it. */
   readonly overflow?: 'cut' | 'wrap';
   /** Headings of the columns to omit in a narrow terminal, the least important first. */
   readonly optional?: readonly string[];
-  /** Heading of the column that continues below the flexible one, rather than being cut. */
+  /** The heading of a column that moves to its own line, under the flexible column, if the table is too wide. */
   readonly below?: string;
 }
 
-const gap = 2;
-/** Optional columns are omitted before the flexible one gets narrower than this. */
-const leastFlexible = 24;
-/** Before that, the others are cut to this. */
-const fairOther = 16;
-/** The other columns are cut further before the flexible one gets narrower than this. */
-const tightFlexible = 10;
-const leastOther = 6;
+const columnGap = 2;
+/** Optional columns are dropped before the flexible column shrinks below this width. */
+const preferredFlexibleWidth = 24;
+/** Other columns are truncated to this width before any optional column is dropped. */
+const preferredOtherWidth = 16;
+/** Other columns are truncated further before the flexible column shrinks below this width. */
+const minFlexibleWidth = 10;
+const minOtherWidth = 6;
 
 type Rows = readonly (readonly string[])[];
 
-/** Makes each column as wide as its widest cell, with two spaces between columns. */
-export function table(head: readonly string[], rows: Rows, fit: Fit = { columns: null }): string {
-  const all = [head, ...rows].map((row) => head.map((_, column) => printable(row[column] ?? '').replaceAll('\t', ' ')));
-  const natural = head.map((_, column) => Math.max(...all.map((row) => widthOf(row[column] ?? ''))));
-  const flexible = Math.max(0, fit.flexible === undefined ? head.length - 1 : head.indexOf(fit.flexible));
-  const columns = fit.columns ?? Number.POSITIVE_INFINITY;
-  const below = belowIn(head, natural, flexible, { ...fit, columns });
-  const kept = keptColumns(head, natural, flexible, { ...fit, columns }, below);
-  const widths = fitted(natural, kept, flexible, columns);
-  const layout = { kept, widths, flexible, isWrapped: fit.overflow === 'wrap' };
-  const indent = ' '.repeat(totalOf(widths, kept.slice(0, kept.indexOf(flexible))) + gap);
-  const [first = '', ...rest] = all.flatMap((row, index) => {
-    const more = below !== null && index > 0 ? (row[below] ?? '') : '';
-    return [...linesOf(row, layout), ...(more === '' ? [] : [indent + more])];
+/** Formats a table. Each column is as wide as its widest cell, unless `options` requires shrinking. */
+export function formatTable(head: readonly string[], rows: Rows, options: TableOptions = { columns: null }): string {
+  const cleanRows = [head, ...rows].map((row) =>
+    head.map((_, column) => sanitizeLine(row[column] ?? '').replaceAll('\t', ' ')),
+  );
+  const naturalWidths = head.map((_, column) => Math.max(...cleanRows.map((row) => widthOf(row[column] ?? ''))));
+  const flexibleIndex = Math.max(0, options.flexible === undefined ? head.length - 1 : head.indexOf(options.flexible));
+  const columns = options.columns ?? Number.POSITIVE_INFINITY;
+  const belowIndex = findBelowColumn(head, naturalWidths, flexibleIndex, { ...options, columns });
+  const visibleColumns = selectVisibleColumns(head, naturalWidths, flexibleIndex, { ...options, columns }, belowIndex);
+  const widths = fitWidths(naturalWidths, visibleColumns, flexibleIndex, columns);
+  const layout = { visibleColumns, widths, flexible: flexibleIndex, isWrapped: options.overflow === 'wrap' };
+  const indent = ' '.repeat(
+    totalWidth(widths, visibleColumns.slice(0, visibleColumns.indexOf(flexibleIndex))) + columnGap,
+  );
+  const [headerLine = '', ...bodyLines] = cleanRows.flatMap((row, index) => {
+    const belowText = belowIndex !== null && index > 0 ? (row[belowIndex] ?? '') : '';
+    return [...formatRow(row, layout), ...(belowText === '' ? [] : [indent + belowText])];
   });
-  return [faint(first), ...rest].join('\n');
+  return [dim(headerLine), ...bodyLines].join('\n');
 }
 
-const totalOf = (widths: readonly number[], kept: readonly number[]): number =>
-  kept.reduce((sum, column) => sum + (widths[column] ?? 0) + gap, -gap);
+const totalWidth = (widths: readonly number[], visibleColumns: readonly number[]): number =>
+  visibleColumns.reduce((sum, column) => sum + (widths[column] ?? 0) + columnGap, -columnGap);
 
-/** The column that continues below the flexible one; null if there is room for all, or if none may. */
-function belowIn(
+/** Returns the index of the column that moves to its own line. Null if everything fits or `below` is not set. */
+function findBelowColumn(
   head: readonly string[],
-  natural: readonly number[],
+  naturalWidths: readonly number[],
   flexible: number,
-  { columns, below }: Fit & { readonly columns: number },
+  { columns, below }: TableOptions & { readonly columns: number },
 ): number | null {
-  const least = natural.map((width, column) => (column === flexible ? Math.min(width, leastFlexible) : width));
-  return below === undefined || totalOf(least, [...head.keys()]) <= columns ? null : head.indexOf(below);
+  const preferredWidths = naturalWidths.map((width, column) =>
+    column === flexible ? Math.min(width, preferredFlexibleWidth) : width,
+  );
+  return below === undefined || totalWidth(preferredWidths, [...head.keys()]) <= columns ? null : head.indexOf(below);
 }
 
-function keptColumns(
+function selectVisibleColumns(
   head: readonly string[],
-  natural: readonly number[],
+  naturalWidths: readonly number[],
   flexible: number,
-  { columns, optional = [] }: Fit & { readonly columns: number },
+  { columns, optional = [] }: TableOptions & { readonly columns: number },
   below: number | null,
 ): readonly number[] {
-  const least = natural.map((width, column) => Math.min(width, column === flexible ? leastFlexible : fairOther));
-  let kept = [...head.keys()].filter((column) => column !== below);
+  const preferredWidths = naturalWidths.map((width, column) =>
+    Math.min(width, column === flexible ? preferredFlexibleWidth : preferredOtherWidth),
+  );
+  let visibleColumns = [...head.keys()].filter((column) => column !== below);
   for (const name of optional) {
-    if (totalOf(least, kept) <= columns) break;
-    kept = kept.filter((column) => head[column] !== name);
+    if (totalWidth(preferredWidths, visibleColumns) <= columns) break;
+    visibleColumns = visibleColumns.filter((column) => head[column] !== name);
   }
-  return kept;
+  return visibleColumns;
 }
 
-/** Shrinks the flexible column first, then the widest of the others; in a narrow terminal, both once more. */
-function fitted(natural: readonly number[], kept: readonly number[], flexible: number, columns: number): number[] {
-  const widths = [...natural];
-  const shrink = (column: number, least: number): void => {
-    const excess = totalOf(widths, kept) - columns;
+/**
+ * Computes the column widths. Shrinks the flexible column first, then the other columns, widest first. Repeats with
+ * tighter minimums if the table is still too wide.
+ */
+function fitWidths(
+  naturalWidths: readonly number[],
+  visibleColumns: readonly number[],
+  flexible: number,
+  columns: number,
+): number[] {
+  const widths = [...naturalWidths];
+  const shrink = (column: number, minWidth: number): void => {
+    const excess = totalWidth(widths, visibleColumns) - columns;
     const width = widths[column] ?? 0;
-    if (excess > 0) widths[column] = Math.min(width, Math.max(least, width - excess));
+    if (excess > 0) widths[column] = Math.min(width, Math.max(minWidth, width - excess));
   };
-  const others = kept.filter((column) => column !== flexible).sort((a, b) => (natural[b] ?? 0) - (natural[a] ?? 0));
-  shrink(flexible, leastFlexible);
-  for (const column of others) shrink(column, fairOther);
-  shrink(flexible, tightFlexible);
-  for (const column of others) shrink(column, leastOther);
+  const otherColumns = visibleColumns
+    .filter((column) => column !== flexible)
+    .sort((a, b) => (naturalWidths[b] ?? 0) - (naturalWidths[a] ?? 0));
+  shrink(flexible, preferredFlexibleWidth);
+  for (const column of otherColumns) shrink(column, preferredOtherWidth);
+  shrink(flexible, minFlexibleWidth);
+  for (const column of otherColumns) shrink(column, minOtherWidth);
   shrink(flexible, 1);
   return widths;
 }
 
-interface Layout {
-  readonly kept: readonly number[];
+interface TableLayout {
+  readonly visibleColumns: readonly number[];
   readonly widths: readonly number[];
   readonly flexible: number;
   readonly isWrapped: boolean;
 }
 
-function linesOf(row: readonly string[], { kept, widths, flexible, isWrapped }: Layout): readonly string[] {
-  const parts = isWrapped ? wrapped(row[flexible] ?? '', widths[flexible] ?? 0) : [row[flexible] ?? ''];
-  return parts.map((part, line) =>
-    kept
+function formatRow(
+  row: readonly string[],
+  { visibleColumns, widths, flexible, isWrapped }: TableLayout,
+): readonly string[] {
+  const flexibleLines = isWrapped ? wrapWords(row[flexible] ?? '', widths[flexible] ?? 0) : [row[flexible] ?? ''];
+  return flexibleLines.map((part, line) =>
+    visibleColumns
       .map((column) => {
         const text = column === flexible ? part : line === 0 ? (row[column] ?? '') : '';
-        const cell = isWrapped && column === flexible ? text : cutTo(text, widths[column] ?? 0);
+        const cell = isWrapped && column === flexible ? text : truncateToWidth(text, widths[column] ?? 0);
         return cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell)));
       })
-      .join(' '.repeat(gap))
+      .join(' '.repeat(columnGap))
       .trimEnd(),
   );
 }
 
-/** Breaks between words. Commands in backticks and long words stay whole, so that they can be copied. */
-export function wrapped(text: string, width: number): readonly string[] {
+/** Wraps text between words. Commands in backticks and long words are never split, so that they can be copied. */
+export function wrapWords(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.match(/ *(?:`[^`]*`|[^ ])+/g) ?? []) {
-    const longer = line + word;
-    if (line !== '' && widthOf(longer) > width) {
+    const extendedLine = line + word;
+    if (line !== '' && widthOf(extendedLine) > width) {
       lines.push(line);
       line = word.trimStart();
     } else {
-      line = longer.trimStart();
+      line = extendedLine.trimStart();
     }
   }
   return [...lines, line];
 }
 
-/** Text in a narrower terminal is broken by the terminal. */
-const leastWidth = 20;
+/** Never wrap to fewer columns than this. A narrower terminal breaks the lines itself. */
+const minWrapWidth = 20;
 
 /**
- * Breaks lines that are too long for the terminal between words. What continues a line begins at column `indent`, by
- * default below its text.
+ * Word-wraps the lines that are too long for the terminal. Continuation lines start at column `indent`, which defaults
+ * to where the line's text starts.
  */
 export function wrapLines(text: string, columns: number | null, indent?: number): string {
   if (columns === null) return text;
   const lines = text.split('\n').map((line) => {
-    // Colours take no room.
+    // Colour codes have no width.
     if (widthOf(stripVTControlCharacters(line)) <= columns) return line;
     const start = indent ?? /^ *(?:- )?/.exec(line)?.[0].length ?? 0;
-    const rest = wrapped(line.slice(start), Math.max(leastWidth, columns - start));
-    return line.slice(0, start) + rest.join(`\n${' '.repeat(start)}`);
+    const wrappedLines = wrapWords(line.slice(start), Math.max(minWrapWidth, columns - start));
+    return line.slice(0, start) + wrappedLines.join(`\n${' '.repeat(start)}`);
   });
   return lines.join('\n');
 }

@@ -1,70 +1,81 @@
 import { mkdir } from 'node:fs/promises';
-import { createForgeFor } from '../../agents/forge/select.ts';
+import { createForgeResolver } from '../../agents/forge/select.ts';
 import { projectSettingsFor } from '../../agents/testing/settings-for.ts';
-import { placed } from '../../agents/testing/setup-text.ts';
-import { printable } from '../../base/console-text.ts';
+import { formatWithFolder } from '../../agents/testing/setup-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
-import { bad, type Check, good, warning } from '../../daemon/checks/finding.ts';
-import { configFor } from '../../daemon/config.ts';
-import { defaultIdleMs, defaultWallMs, repositoryOf } from '../../daemon/requests/draft.ts';
-import { type StartFlags, startOptions } from '../../daemon/start-options.ts';
-import { removeIfEmpty, runningFolder } from '../../git/workspace/running-folder.ts';
+import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
+import { loadNormalizedConfig } from '../../daemon/config.ts';
+import { defaultIdleMs, defaultWallMs, resolveRepository } from '../../daemon/requests/draft.ts';
+import { resolveStartOptions, type StartFlags } from '../../daemon/start-options.ts';
+import { createRunningFolder, removeIfEmpty } from '../../git/workspace/running-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { noTestsCode } from '../../project/checkout.ts';
-import { rehearse } from '../../project/rehearsal.ts';
+import { noTestsExitCode } from '../../project/checkout.ts';
+import { dryRun } from '../../project/rehearsal.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
-import { repositoryText } from '../../protocol/record.ts';
-import { inWords } from '../../sandbox/limits/limited.ts';
+import { formatRepository } from '../../protocol/record.ts';
+import { formatElapsed } from '../../sandbox/limits/limited.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
-import { noSandboxes } from '../../sandbox/sandbox.ts';
-import { sharing } from '../../sandbox/sharing.ts';
+import { noSandboxFactory } from '../../sandbox/sandbox.ts';
+import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
-import { conclusionsOf } from './checks.ts';
+import { summarizeRehearsal } from './checks.ts';
 
 const limits = { wallMs: defaultWallMs, idleMs: defaultIdleMs };
-/** How much of a failed command's output is shown, and how often a terminal hears of one that runs. */
-const shownLines = 20;
-const progressEveryMs = 10_000;
+/** How many trailing lines of a failed command's output are shown. */
+const maxTailLines = 20;
+const progressIntervalMs = 10_000;
 
-/** Runs `peer doctor --repo`. Progress and the output of failed commands go to standard error. */
+/**
+ * Runs `peer doctor --repo`: clones, sets up and tests a repository without an agent. Progress and the output of failed
+ * commands go to stderr.
+ */
 export async function rehearseRepository(context: Context, repo: string, flags: StartFlags) {
   const { env, err } = context;
   const home = locateHome(env);
-  const options = startOptions(flags, await configFor(env, home), null);
-  const repository = await repositoryOf(context, { repo }, {});
-  const opened = await openSandboxes({ mode: options.sandbox, peerHome: home.folder, allowHosts: options.allowHosts });
-  if (opened.type === 'none' && options.sandbox === 'require') throw usageError(`no sandbox: ${opened.reason}`);
-  const forge = createForgeFor(env)(repository);
+  const options = resolveStartOptions(flags, await loadNormalizedConfig(env, home), null);
+  const repository = await resolveRepository(context, { repo }, {});
+  const sandboxSupport = await openSandboxes({
+    mode: options.sandbox,
+    peerHome: home.folder,
+    allowHosts: options.allowHosts,
+  });
+  if (sandboxSupport.type === 'none' && options.sandbox === 'require')
+    throw usageError(`no sandbox: ${sandboxSupport.reason}`);
+  const forge = createForgeResolver(env)(repository);
   if ('noAccess' in forge) throw usageError('no login for GitHub: set GITHUB_TOKEN, or run `gh auth login`');
 
-  const isConfined = opened.type === 'sandbox';
+  const isSandboxed = sandboxSupport.type === 'sandbox';
   const checks: Check[] = [
-    { name: 'sandbox', ...(isConfined ? good(opened.sandboxes.name ?? '') : warning(opened.reason)) },
+    {
+      name: 'sandbox',
+      ...(isSandboxed ? goodFinding(sandboxSupport.sandboxes.name ?? '') : warningFinding(sandboxSupport.reason)),
+    },
   ];
-  const sandboxes = await sharing(isConfined ? opened.sandboxes : noSandboxes, options, env);
-  const sandbox = sandboxes.open((detail) => err(`  ${printable(detail)}`));
+  const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
+  const sandbox = sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`));
   await mkdir(home.scratch, { recursive: true, mode: 0o700 });
-  const scratch = sandbox.isInPlace ? await runningFolder(home.folder, 'rehearsals', home.scratch) : home.scratch;
-  const stop = new AbortController();
-  const onSignal = (): void => stop.abort(usageError('the rehearsal was stopped'));
+  const scratch = sandbox.isInPlace ? await createRunningFolder(home.folder, 'rehearsals', home.scratch) : home.scratch;
+  const abortController = new AbortController();
+  const onSignal = (): void => abortController.abort(usageError('the rehearsal was stopped'));
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
-    err(`cloning ${printable(repositoryText(repository))} …`);
-    const rehearsal = await rehearse({
+    err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
+    const rehearsal = await dryRun({
       repository,
       remote: await forge.remote(),
       settings: projectSettingsFor(repository, options),
       sandbox,
       scratch,
       limits,
-      signal: stop.signal,
+      signal: abortController.signal,
       onCloned: (branch, tookMs) =>
-        checks.push({ name: 'clone', ...good(`${printable(branch)} (${inWords(tookMs)})`) }),
-      onEvent: reporter(context, checks),
+        checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
+      onEvent: createShellReporter(context, checks),
     });
-    const conclusions = conclusionsOf(rehearsal, repositoryText(repository));
-    return { checks: [...checks, ...conclusions.checks], settings: conclusions.settings, config: home.config };
+    const summary = summarizeRehearsal(rehearsal, formatRepository(repository));
+    return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     await sandbox.close();
@@ -72,32 +83,33 @@ export async function rehearseRepository(context: Context, repo: string, flags: 
   }
 }
 
-/** Shows progress, and adds a check for each command. */
-function reporter({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
-  let shownAt = 0;
+/** Creates a listener that prints progress and appends a check to `checks` for each command. */
+function createShellReporter({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
+  let lastPrintedAt = 0;
   return (event) => {
-    const name = printable(placed(event.command.name, event.command.folder));
+    const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
     if (event.type === 'output') {
-      if (!isTerminal || event.line.trim() === '' || performance.now() - shownAt < progressEveryMs) return;
+      if (!isTerminal || event.line.trim() === '' || performance.now() - lastPrintedAt < progressIntervalMs) return;
       err(`  ${oneLine(event.line, 100)}`);
     } else if (event.type === 'started') {
       err(`${name} …`);
     } else {
       const { stage, failure, tookMs } = event;
-      const took = `(${inWords(tookMs)})`;
-      const isEmpty = stage === 'test' && failure?.code === noTestsCode;
-      if (failure === null || isEmpty) checks.push({ name: stage, ...good(`${name} ${took}`) });
-      else if (stage === 'install') checks.push({ name: stage, ...warning(`${name} ${failure.how} ${took}`) });
-      else checks.push({ name: stage, ...bad(`${name} ${failure.how} ${took}`) });
-      if (failure?.tail && !isEmpty)
+      const durationText = `(${formatElapsed(tookMs)})`;
+      const hasNoTests = stage === 'test' && failure?.code === noTestsExitCode;
+      if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
+      else if (stage === 'install')
+        checks.push({ name: stage, ...warningFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+      else checks.push({ name: stage, ...badFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+      if (failure?.tail && !hasNoTests)
         err(
           failure.tail
             .split('\n')
-            .slice(-shownLines)
+            .slice(-maxTailLines)
             .map((line) => `  ${line}`)
             .join('\n'),
         );
     }
-    shownAt = performance.now();
+    lastPrintedAt = performance.now();
   };
 }

@@ -1,38 +1,38 @@
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { exitOf } from '../errors.ts';
+import { toExitReport } from '../errors.ts';
 import type { Diff } from '../work/diff.ts';
 import type { ScreenInput } from './model.ts';
 
 const maxLines = 5_000;
 
-/** Loads the diff of the task that the screen shows, and again after each of its checkpoints. */
+/** Loads the diff of the displayed task, and reloads it after each checkpoint. */
 export class DiffFeed {
   readonly #load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>;
-  readonly #tell: (input: ScreenInput) => void;
-  #wanted: string | null = null;
+  readonly #dispatch: (input: ScreenInput) => void;
+  #currentKey: string | null = null;
 
-  constructor(load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>, tell: (input: ScreenInput) => void) {
+  constructor(load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>, dispatch: (input: ScreenInput) => void) {
     this.#load = load;
-    this.#tell = tell;
+    this.#dispatch = dispatch;
   }
 
-  want(task: TaskJson | null): void {
-    const saved = task?.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1);
-    const wanted = task && `${task.id} ${task.state} ${saved?.at}`;
-    if (wanted === this.#wanted) return;
-    this.#wanted = wanted;
+  select(task: TaskJson | null): void {
+    const lastCheckpoint = task?.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1);
+    const key = task && `${task.id} ${task.state} ${lastCheckpoint?.at}`;
+    if (key === this.#currentKey) return;
+    this.#currentKey = key;
     if (task === null) return;
     const show = (lines: readonly string[]): void => {
-      if (this.#wanted === wanted) this.#tell({ type: 'diff', task: task.id, lines });
+      if (this.#currentKey === key) this.#dispatch({ type: 'diff', task: task.id, lines });
     };
     this.#load(task).then(
       ({ note, text }) => {
-        const lines = secrets.hide(text || 'no file has changed').split('\n');
-        const rest = lines.length > maxLines ? [`… \`peer diff ${task.id.slice(0, 8)}\` shows the rest`] : [];
-        show([note, ...lines.slice(0, maxLines), ...rest]);
+        const lines = secrets.redact(text || 'no file has changed').split('\n');
+        const truncationHint = lines.length > maxLines ? [`… \`peer diff ${task.id.slice(0, 8)}\` shows the rest`] : [];
+        show([note, ...lines.slice(0, maxLines), ...truncationHint]);
       },
-      (error: unknown) => show([exitOf(error, 'diff').message ?? '']),
+      (error: unknown) => show([toExitReport(error, 'diff').message ?? '']),
     );
   }
 }

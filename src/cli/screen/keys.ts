@@ -1,64 +1,69 @@
-import { pageOf } from '../../facts/task-text.ts';
+import { webUrlOf } from '../../facts/task-text.ts';
 import { layoutOf } from './layout.ts';
-import { type Cursor, moved } from './list.ts';
+import { type Cursor, moveCursor } from './list.ts';
 import { pageLines } from './pages.ts';
 import { taskRows } from './rows.ts';
-import { logEnd, type Pane, type State, selectedTask, shownLog, type View } from './state.ts';
+import { logEnd, type Pane, type ScreenState, type ScreenView, selectedTask, visibleLog } from './state.ts';
 
-/** What a key asks of the world outside of the screen. */
+/** A side effect that a key press requests. The caller performs it. */
 export type KeyEffect =
   | { readonly type: 'quit' }
   | { readonly type: 'suspend' }
   | { readonly type: 'redraw' }
   | { readonly type: 'open'; readonly url: string };
 
-export function effectOf(state: State, key: string): KeyEffect | null {
+export function effectOf(state: ScreenState, key: string): KeyEffect | null {
   if (key === 'ctrl-c') return { type: 'quit' };
   if (key === 'ctrl-z') return { type: 'suspend' };
   if (key === 'ctrl-l') return { type: 'redraw' };
   if (state.isTyping) return null;
   if (key === 'q') return { type: 'quit' };
   const task = key === 'o' && state.pane === 'tasks' ? selectedTask(state) : null;
-  const url = task && pageOf(task);
+  const url = task && webUrlOf(task);
   return url === null ? null : { type: 'open', url };
 }
 
-export function onKey(state: State, key: string): State {
+export function onKey(state: ScreenState, key: string): ScreenState {
   if (state.isTyping) return onTyping(state, key);
   switch (key) {
     case 'escape':
-      return back(state);
+      return goBack(state);
     case '?':
-      return show(state, state.view === 'help' ? 'overview' : 'help');
+      return openView(state, state.view === 'help' ? 'overview' : 'help');
     case 'l':
-      return state.pane === 'tasks' && selectedTask(state) !== null ? show(state, 'log') : state;
+      return state.pane === 'tasks' && selectedTask(state) !== null ? openView(state, 'log') : state;
     case 'd':
-      return state.pane === 'tasks' && selectedTask(state) !== null ? show(state, 'diff') : state;
+      return state.pane === 'tasks' && selectedTask(state) !== null ? openView(state, 'diff') : state;
     case 'o':
-      // With an address it is opened, which is not for this function to do.
+      // Only reached if the task has no URL. Otherwise `effectOf` handles the key.
       return state.pane === 'tasks' ? { ...state, notice: 'it has neither a pull request nor an issue yet' } : state;
     case 'enter':
-      return state.view === 'overview' && state.cursors[state.pane].id !== null ? show(state, 'story') : state;
+      return state.view === 'overview' && state.cursors[state.pane].id !== null ? openView(state, 'story') : state;
   }
   if (state.view === 'overview') return onListKey(state, key);
-  if (state.view === 'log' && (key === 'left' || key === 'right')) return otherAttempt(state, key === 'left' ? -1 : 1);
-  return scrolled(state, key);
+  if (state.view === 'log' && (key === 'left' || key === 'right')) return switchAttempt(state, key === 'left' ? -1 : 1);
+  return scrollView(state, key);
 }
 
-const show = (state: State, view: View): State => ({ ...state, view, scroll: null, attempt: null });
+const openView = (state: ScreenState, view: ScreenView): ScreenState => ({
+  ...state,
+  view,
+  scroll: null,
+  attempt: null,
+});
 
-/** Out of a view, else out of a filter, else to what is worked on. */
-function back(state: State): State {
-  if (state.view !== 'overview') return show(state, 'overview');
+/** Handles Escape: closes the current view, or else clears the filter, or else resumes following the active work. */
+function goBack(state: ScreenState): ScreenState {
+  if (state.view !== 'overview') return openView(state, 'overview');
   return state.filters[state.pane] === '' ? { ...state, pane: 'tasks', isFollowing: true } : withFilter(state, '');
 }
 
-const withFilter = (state: State, filter: string): State => ({
+const withFilter = (state: ScreenState, filter: string): ScreenState => ({
   ...state,
   filters: { ...state.filters, [state.pane]: filter },
 });
 
-function onTyping(state: State, key: string): State {
+function onTyping(state: ScreenState, key: string): ScreenState {
   const filter = state.filters[state.pane];
   switch (key) {
     case 'enter':
@@ -74,42 +79,48 @@ function onTyping(state: State, key: string): State {
     case 'down':
       return onListKey(state, key);
     default:
-      return isText(key) && filter.length < 100 ? withFilter(state, filter + key) : state;
+      return isPrintableKey(key) && filter.length < 100 ? withFilter(state, filter + key) : state;
   }
 }
 
-/** Anything else has a name of several letters. */
-const isText = (key: string): boolean => [...key].length === 1;
+/** Printable keys are one character. Special keys have longer names. */
+const isPrintableKey = (key: string): boolean => [...key].length === 1;
 
-function onListKey(state: State, key: string): State {
-  if (key === 'tab' || key === 'backtab') return { ...state, pane: other[state.pane] };
+function onListKey(state: ScreenState, key: string): ScreenState {
+  if (key === 'tab' || key === 'backtab') return { ...state, pane: otherPane[state.pane] };
   const isFollowing = state.isFollowing && state.pane !== 'tasks';
   if (key === '/') return { ...state, isTyping: true, isFollowing };
   const rows = state.pane === 'tasks' ? state.taskRows : state.peerRows;
   const { peersHeight, tasksHeight } = layoutOf(state);
   const height = state.pane === 'tasks' ? tasksHeight : peersHeight;
-  const by = stepOf(key, height);
-  if (by === 0) return state;
-  const isFirst = state.isFollowing && state.pane === 'tasks' && Math.abs(by) === 1;
-  const cursor = (isFirst && firstStep(state, by, height)) || moved(state.cursors[state.pane], rows, by, height);
+  const delta = deltaForKey(key, height);
+  if (delta === 0) return state;
+  const isFirstStep = state.isFollowing && state.pane === 'tasks' && Math.abs(delta) === 1;
+  const cursor =
+    (isFirstStep && stepOutOfFollowMode(state, delta, height)) ||
+    moveCursor(state.cursors[state.pane], rows, delta, height);
   return { ...state, isFollowing, cursors: { ...state.cursors, [state.pane]: cursor } };
 }
 
 /**
- * While the screen follows the work, it shows only some tasks of each group, and the first key brings back the others.
- * The next task in sight is selected and stays on its line. Null: there is none.
+ * Handles the first arrow key in follow mode. That mode shows only some tasks of each group, and the key press reveals
+ * the rest. Selects the next visible task and keeps it on the same screen line. Returns null if there is no such task.
  */
-function firstStep({ groups, taskRows: all, cursors }: State, by: number, height: number): Cursor | null {
-  const shown = taskRows(groups, height);
+function stepOutOfFollowMode(
+  { groups, taskRows: allRows, cursors }: ScreenState,
+  delta: number,
+  height: number,
+): Cursor | null {
+  const visibleRows = taskRows(groups, height);
   const { id } = cursors.tasks;
-  const start = shown.findIndex((row) => row.id === id);
-  const next = moved({ id, index: start, top: 0 }, shown, by, height);
+  const start = visibleRows.findIndex((row) => row.id === id);
+  const next = moveCursor({ id, index: start, top: 0 }, visibleRows, delta, height);
   if (start < 0 || next.id === id) return null;
-  const index = all.findIndex((row) => row.id === next.id);
+  const index = allRows.findIndex((row) => row.id === next.id);
   return { id: next.id, index, top: index - next.index };
 }
 
-const other: Readonly<Record<Pane, Pane>> = { tasks: 'peers', peers: 'tasks' };
+const otherPane: Readonly<Record<Pane, Pane>> = { tasks: 'peers', peers: 'tasks' };
 
 /** How many lines a key moves by. */
 const lineSteps: Readonly<Record<string, number>> = {
@@ -133,28 +144,28 @@ const pageSteps: Readonly<Record<string, number>> = {
   'ctrl-d': 0.5,
 };
 
-function stepOf(key: string, page: number): number {
+function deltaForKey(key: string, pageHeight: number): number {
   const pages = pageSteps[key] ?? 0;
-  return lineSteps[key] ?? Math.sign(pages) * Math.ceil(Math.abs(pages) * page);
+  return lineSteps[key] ?? Math.sign(pages) * Math.ceil(Math.abs(pages) * pageHeight);
 }
 
-function scrolled(state: State, key: string): State {
-  const page = Math.max(1, state.rows - 2);
-  const by = stepOf(key, page);
-  if (by === 0) return state;
+function scrollView(state: ScreenState, key: string): ScreenState {
+  const pageHeight = Math.max(1, state.rows - 2);
+  const delta = deltaForKey(key, pageHeight);
+  if (delta === 0) return state;
   if (state.view === 'log') {
     const end = logEnd(state);
-    const first = Math.min(end, (shownLog(state)?.first ?? 0) + page);
-    const scroll = Math.max(first, (state.scroll ?? end) + by);
-    // At the end it follows what comes.
+    const minScroll = Math.min(end, (visibleLog(state)?.first ?? 0) + pageHeight);
+    const scroll = Math.max(minScroll, (state.scroll ?? end) + delta);
+    // At the end of the log, resume following new output.
     return { ...state, scroll: scroll >= end ? null : scroll };
   }
-  const most = Math.max(0, pageLines(state).length - page);
-  return { ...state, scroll: Math.min(most, Math.max(0, (state.scroll ?? 0) + by)) };
+  const maxScroll = Math.max(0, pageLines(state).length - pageHeight);
+  return { ...state, scroll: Math.min(maxScroll, Math.max(0, (state.scroll ?? 0) + delta)) };
 }
 
-function otherAttempt(state: State, by: number): State {
+function switchAttempt(state: ScreenState, delta: number): ScreenState {
   const latest = selectedTask(state)?.attempt ?? 0;
-  const attempt = Math.max(1, (state.attempt ?? latest) + by);
+  const attempt = Math.max(1, (state.attempt ?? latest) + delta);
   return { ...state, attempt: attempt >= latest ? null : attempt, scroll: null };
 }

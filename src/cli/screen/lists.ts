@@ -1,121 +1,136 @@
 import { widthOf } from '../../base/width.ts';
-import { headings } from '../../facts/groups.ts';
-import { doingNote, isUncounted, lostText, titlesByWorker } from '../../facts/peer-text.ts';
-import { type Note, shortNote, type Tone } from '../../facts/short-note.ts';
-import { usdText } from '../../protocol/values/money.ts';
+import { groupHeadings } from '../../facts/groups.ts';
+import { isCostUnknown, lostText, peerActivity, titlesByWorker } from '../../facts/peer-text.ts';
+import { type StatusLabel, type Tone, taskStatusLabel } from '../../facts/short-note.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
-import type { State } from './state.ts';
+import type { ScreenState } from './state.ts';
 import { cell, type Line, type Span, type Style, selectedLine, span } from './terminal/text.ts';
 
-const position = (top: number, height: number, count: number): string =>
+const rangeText = (top: number, height: number, count: number): string =>
   count <= height ? '' : `${top + 1}–${Math.min(count, top + height)} of ${count}`;
 
-/** The PCs below a line of headings. */
-export function peerTable(state: State, width: number, height: number): readonly Line[] {
+/** Renders the table of PCs, with a heading line. */
+export function peerTable(state: ScreenState, width: number, height: number): readonly Line[] {
   const { peerRows: rows, cursors, pane, filters } = state;
   const { top, id } = cursors.peers;
-  const shown = rows.slice(top, top + height);
-  const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(nameText(row)))));
-  const columns: Columns = {
+  const visible = rows.slice(top, top + height);
+  const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
+  const columns: PeerColumns = {
     name: nameWidth,
     hasAgent: width >= 70,
-    hasCost: rows.some((row) => 'peer' in row && !isUncounted(row.peer)),
+    hasCost: rows.some((row) => 'peer' in row && !isCostUnknown(row.peer)),
   };
   const head = [
     cell(span(' PC', 'bold'), nameWidth + 5),
-    ...cells(['LOAD', 'AGENT', 'TODAY'], columns).map((one) => ({ ...one, styles: ['dim'] as const })),
-    span(position(top, height, rows.length), 'dim'),
+    ...peerCells(['LOAD', 'AGENT', 'TODAY'], columns).map((headingCell) => ({
+      ...headingCell,
+      styles: ['dim'] as const,
+    })),
+    span(rangeText(top, height, rows.length), 'dim'),
   ];
   const titles = titlesByWorker(state.tasks.values(), state.titleOf);
-  const lines = shown.map((row) => peerLine(state, row, columns, titles));
-  const none = filters.peers === '' ? [] : [[span('   no PC matches', 'dim')]];
-  return [head, ...(rows.length === 0 ? none : marked(lines, shown, pane === 'peers' ? id : null, width))];
+  const lines = visible.map((row) => peerLine(state, row, columns, titles));
+  const emptyMessage = filters.peers === '' ? [] : [[span('   no PC matches', 'dim')]];
+  return [
+    head,
+    ...(rows.length === 0 ? emptyMessage : highlightSelected(lines, visible, pane === 'peers' ? id : null, width)),
+  ];
 }
 
-function nameText(row: PeerRow): string {
+function peerRowName(row: PeerRow): string {
   if ('peer' in row) return `${row.peer.name}${row.peer.self ? ' (here)' : ''}`;
   return 'lost' in row ? row.lost.name : '';
 }
 
-interface Columns {
-  /** The width of the names. */
+interface PeerColumns {
+  /** The width of the name column. */
   readonly name: number;
-  /** A narrow terminal has no room for it. */
+  /** False in a narrow terminal. */
   readonly hasAgent: boolean;
-  /** Only if any agent reports what it costs. */
+  /** True if any agent reports costs. */
   readonly hasCost: boolean;
 }
 
-const cells = ([load = '', agent = '', cost = '']: readonly string[], { hasAgent, hasCost }: Columns): Line => [
+const peerCells = ([load = '', agent = '', cost = '']: readonly string[], { hasAgent, hasCost }: PeerColumns): Line => [
   cell(span(load), 6),
   ...(hasAgent ? [cell(span(agent), 13)] : []),
   ...(hasCost ? [cell(span(cost), 8)] : []),
 ];
 
-function peerLine(state: State, row: PeerRow, columns: Columns, titles: ReadonlyMap<string, string>): Line {
+function peerLine(state: ScreenState, row: PeerRow, columns: PeerColumns, titles: ReadonlyMap<string, string>): Line {
   if ('refused' in row) return [span(`   ${row.refused}`, 'red')];
-  const name = [span('   '), cell(span(nameText(row)), columns.name), span('  ')];
-  if ('lost' in row) return [...name, ...cells([], columns), span(lostText(row.lost, state.nowMs), 'bold')];
+  const name = [span('   '), cell(span(peerRowName(row)), columns.name), span('  ')];
+  if ('lost' in row) return [...name, ...peerCells([], columns), span(lostText(row.lost, state.nowMs), 'bold')];
   const { peer } = row;
   const { running, capacity, executor, spentTodayUsd } = peer;
-  const cost = isUncounted(peer) ? '-' : usdText(spentTodayUsd ?? 0);
-  const values = cells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
-  return [...name, ...values, noteSpan(doingNote(peer, titles.get(peer.peer), state.nowMs))];
+  const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
+  const values = peerCells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
+  return [...name, ...values, noteSpan(peerActivity(peer, titles.get(peer.peer), state.nowMs))];
 }
 
-/** The line above the tasks: which of them are in sight, unless all are. */
-export function taskPosition(state: State, width: number, height: number): Line {
+/** Renders the line above the task list that says which tasks are visible. Empty if all are. */
+export function taskPosition(state: ScreenState, width: number, height: number): Line {
   const { taskRows: rows, cursors, isFollowing } = state;
-  const tasksIn = (some: readonly TaskRow[]): number => some.filter(({ id }) => id !== null).length;
+  const countTasks = (subset: readonly TaskRow[]): number => subset.filter(({ id }) => id !== null).length;
   const { top } = cursors.tasks;
-  const [above, shown, all] = [rows.slice(0, top), shownRows(state, height), rows].map(tasksIn);
-  const text = isFollowing ? (shown === all ? '' : `${shown} of ${all}`) : position(above ?? 0, shown ?? 0, all ?? 0);
+  const [countAbove, visibleCount, totalCount] = [rows.slice(0, top), visibleTaskRows(state, height), rows].map(
+    countTasks,
+  );
+  const text = isFollowing
+    ? visibleCount === totalCount
+      ? ''
+      : `${visibleCount} of ${totalCount}`
+    : rangeText(countAbove ?? 0, visibleCount ?? 0, totalCount ?? 0);
   return text === '' ? [] : [span(`${text} tasks`.padStart(width - 1), 'dim')];
 }
 
-const shownRows = ({ groups, taskRows: rows, cursors, isFollowing }: State, height: number): readonly TaskRow[] =>
+const visibleTaskRows = (
+  { groups, taskRows: rows, cursors, isFollowing }: ScreenState,
+  height: number,
+): readonly TaskRow[] =>
   isFollowing ? taskRows(groups, height) : rows.slice(cursors.tasks.top, cursors.tasks.top + height);
 
-/** The tasks in their groups, as many as there is room for. */
-export function taskList(state: State, width: number, height: number): readonly Line[] {
+/** Renders the grouped tasks that fit in `height` rows. */
+export function taskList(state: ScreenState, width: number, height: number): readonly Line[] {
   const { taskRows: rows, cursors, pane, filters } = state;
-  const shown = shownRows(state, height);
+  const visible = visibleTaskRows(state, height);
   if (rows.length === 0)
     return [[span(filters.tasks === '' ? ' no tasks yet: submit one with `peer submit`' : ' no task matches', 'dim')]];
-  return marked(
-    shown.map((row) => taskLine(state, row, width)),
-    shown,
+  return highlightSelected(
+    visible.map((row) => taskLine(state, row, width)),
+    visible,
     pane === 'tasks' ? cursors.tasks.id : null,
     width,
   );
 }
 
-const marked = (
+const highlightSelected = (
   lines: readonly Line[],
   rows: readonly { readonly id: string | null }[],
-  selected: string | null,
+  selectedId: string | null,
   width: number,
 ): readonly Line[] =>
   lines.map((line, index) => {
     const id = rows[index]?.id ?? null;
-    return id !== null && id === selected ? selectedLine(line, width) : line;
+    return id !== null && id === selectedId ? selectedLine(line, width) : line;
   });
 
-/** Of a task's line. In 80 columns, `PR #101 · approved, checks passed` fits beside it. */
+/** The title's share of a task line. In 80 columns, `PR #101 · approved, checks passed` fits beside it. */
 const titleShare = 0.55;
 
-function taskLine(state: State, row: TaskRow, width: number): Line {
+function taskLine(state: ScreenState, row: TaskRow, width: number): Line {
   if (row.id === null)
     return [
-      span(` ${headings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
+      span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
       span(` ${row.count}`, 'dim'),
     ];
   const titleWidth = Math.floor((width - 4) * titleShare);
-  const note = shortNote(row.task, row.group, state.nameOf, state.nowMs);
+  const note = taskStatusLabel(row.task, row.group, state.nameOf, state.nowMs);
   return [span('   '), cell(span(state.titleOf(row.task)), titleWidth), span(' '), noteSpan(note)];
 }
 
-const tones: Readonly<Record<Tone, readonly Style[]>> = {
+const toneStyles: Readonly<Record<Tone, readonly Style[]>> = {
   act: ['red'],
   warn: ['bold'],
   good: [],
@@ -123,4 +138,4 @@ const tones: Readonly<Record<Tone, readonly Style[]>> = {
   quiet: ['dim'],
 };
 
-const noteSpan = ({ text, tone }: Note): Span => span(text, ...tones[tone]);
+const noteSpan = ({ text, tone }: StatusLabel): Span => span(text, ...toneStyles[tone]);

@@ -1,16 +1,16 @@
-/** Of a longer log, the end is kept. */
+/** A longer log drops its oldest lines. */
 const maxLines = 5_000;
 const maxLineLength = 10_000;
 
-/** The log of one attempt, as far as it is kept here. */
+/** The buffered tail of one attempt's log. */
 export interface LogBuffer {
   readonly task: string;
   readonly attempt: number;
-  /** The number of the first line that is kept. */
+  /** The line number of the first buffered line. */
   readonly first: number;
-  /** The last one may still grow. */
+  /** The last line may be incomplete. */
   readonly lines: readonly string[];
-  /** Why there is none, or no more. */
+  /** Why the log is unavailable or stopped early, or null. */
   readonly note: string | null;
 }
 
@@ -22,13 +22,13 @@ export const emptyLog = (task: string, attempt: number): LogBuffer => ({
   note: null,
 });
 
-export function appended(log: LogBuffer, text: string): LogBuffer {
+export function appendToLog(log: LogBuffer, text: string): LogBuffer {
   const [head = '', ...rest] = text.split(/\r?\n/);
-  const last = (log.lines.at(-1) ?? '') + head;
-  const lines = [...log.lines.slice(0, -1), last, ...rest].map((line) => line.slice(0, maxLineLength));
+  const joinedLine = (log.lines.at(-1) ?? '') + head;
+  const lines = [...log.lines.slice(0, -1), joinedLine, ...rest].map((line) => line.slice(0, maxLineLength));
   const dropped = Math.max(0, lines.length - maxLines);
   return { ...log, first: log.first + dropped, lines: lines.slice(dropped), note: null };
 }
 
-/** The lines that say anything: what ends with a line end has no last line. */
-export const endOf = ({ first, lines }: LogBuffer): number => first + lines.length - (lines.at(-1) === '' ? 1 : 0);
+/** Returns the line number just past the last line. Does not count the empty line after a trailing newline. */
+export const endLineOf = ({ first, lines }: LogBuffer): number => first + lines.length - (lines.at(-1) === '' ? 1 : 0);

@@ -1,13 +1,13 @@
 import type { TaskJson } from '../../facts/task-json.ts';
-import { namesOf } from '../../facts/task-text.ts';
-import { titlesOf } from '../../facts/titles.ts';
+import { createNameLookup } from '../../facts/task-text.ts';
+import { createTitleFormatter } from '../../facts/titles.ts';
 import type { PeersJson, StatusJson } from '../../peer/control/shapes.ts';
 import { onKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
-import { atStart, settled } from './list.ts';
-import { appended, emptyLog, type LogBuffer } from './log.ts';
-import { followed, matching, peerRows, taskRows } from './rows.ts';
-import type { State } from './state.ts';
+import { initialCursor, reconcileCursor } from './list.ts';
+import { appendToLog, emptyLog, type LogBuffer } from './log.ts';
+import { filterTaskGroups, followedTaskId, peerRows, taskRows } from './rows.ts';
+import type { ScreenState } from './state.ts';
 
 export type ScreenInput =
   | { readonly type: 'status'; readonly status: StatusJson }
@@ -21,7 +21,7 @@ export type ScreenInput =
       readonly text: string;
       readonly isStart: boolean;
     }
-  /** Why there is no log, or no more. */
+  /** The log, or the rest of it, is unavailable. */
   | { readonly type: 'no-log'; readonly task: string; readonly attempt: number; readonly reason: string }
   | { readonly type: 'diff'; readonly task: string; readonly lines: readonly string[] }
   | { readonly type: 'size'; readonly columns: number; readonly rows: number }
@@ -34,9 +34,9 @@ interface Size {
   readonly rows: number;
 }
 
-export function initialState(status: StatusJson, { columns, rows }: Size, nowMs: number): State {
-  return inSight(
-    withRows({
+export function initialState(status: StatusJson, { columns, rows }: Size, nowMs: number): ScreenState {
+  return withUpdatedCursors(
+    withDerivedRows({
       columns,
       rows,
       nowMs,
@@ -48,49 +48,49 @@ export function initialState(status: StatusJson, { columns, rows }: Size, nowMs:
       diff: null,
       view: 'overview',
       pane: 'tasks',
-      cursors: { tasks: atStart, peers: atStart },
+      cursors: { tasks: initialCursor, peers: initialCursor },
       filters: { tasks: '', peers: '' },
       isTyping: false,
       scroll: null,
       attempt: null,
       notice: null,
       isFollowing: true,
-      pressedMs: nowMs,
+      lastKeyPressMs: nowMs,
       groups: [],
-      nameOf: namesOf(status),
-      titleOf: titlesOf([]),
+      nameOf: createNameLookup(status),
+      titleOf: createTitleFormatter([]),
       taskRows: [],
       peerRows: [],
     }),
   );
 }
 
-/** Without a key for this long, the person has left the screen open, and wants to see the work. */
-const awayMs = 5 * 60_000;
+/** After this long without a key press, the screen returns to follow mode. */
+const idleTimeoutMs = 5 * 60_000;
 
-const byId = (tasks: readonly TaskJson[]): State['tasks'] => new Map(tasks.map((task) => [task.id, task]));
+const byId = (tasks: readonly TaskJson[]): ScreenState['tasks'] => new Map(tasks.map((task) => [task.id, task]));
 
-/** What the screen shows after this. */
-export function step(state: State, input: ScreenInput): State {
-  const next = changed(state, input);
-  return next === state ? state : inSight(withRows(next, state));
+/** The screen's reducer: returns the state after `input`. */
+export function step(state: ScreenState, input: ScreenInput): ScreenState {
+  const next = applyInput(state, input);
+  return next === state ? state : withUpdatedCursors(withDerivedRows(next, state));
 }
 
-function changed(state: State, input: ScreenInput): State {
+function applyInput(state: ScreenState, input: ScreenInput): ScreenState {
   switch (input.type) {
     case 'status': {
       const tasks = byId(input.status.tasks);
-      return { ...state, tasks, mesh: input.status, nameOf: namesOf(input.status), stale: null };
+      return { ...state, tasks, mesh: input.status, nameOf: createNameLookup(input.status), stale: null };
     }
     case 'peers':
-      return { ...state, mesh: input.peers, nameOf: namesOf(input.peers) };
+      return { ...state, mesh: input.peers, nameOf: createNameLookup(input.peers) };
     case 'tasks':
       return { ...state, tasks: withTasks(state.tasks, input.tasks) };
     case 'stale':
       return { ...state, stale: input.reason };
     case 'log': {
       const log = input.isStart ? emptyLog(input.task, input.attempt) : logFor(state, input);
-      return { ...state, log: appended(log, input.text) };
+      return { ...state, log: appendToLog(log, input.text) };
     }
     case 'no-log':
       return { ...state, log: { ...logFor(state, input), note: input.reason } };
@@ -103,17 +103,17 @@ function changed(state: State, input: ScreenInput): State {
         ...state,
         clockMs: input.nowMs,
         ...(state.stale === null && { nowMs: input.nowMs }),
-        isFollowing: state.isFollowing || input.nowMs - state.pressedMs > awayMs,
+        isFollowing: state.isFollowing || input.nowMs - state.lastKeyPressMs > idleTimeoutMs,
       };
     case 'notice':
       return { ...state, notice: input.text };
     case 'key':
-      return onKey({ ...state, notice: null, pressedMs: state.clockMs }, input.key);
+      return onKey({ ...state, notice: null, lastKeyPressMs: state.clockMs }, input.key);
   }
 }
 
-function withTasks(before: State['tasks'], changes: readonly TaskJson[]): State['tasks'] {
-  const tasks = new Map(before);
+function withTasks(previous: ScreenState['tasks'], changes: readonly TaskJson[]): ScreenState['tasks'] {
+  const tasks = new Map(previous);
   for (const task of changes) {
     if (task.pruned === true) tasks.delete(task.id);
     else tasks.set(task.id, task);
@@ -121,36 +121,41 @@ function withTasks(before: State['tasks'], changes: readonly TaskJson[]): State[
   return tasks;
 }
 
-const logFor = ({ log }: State, { task, attempt }: { task: string; attempt: number }): LogBuffer =>
+const logFor = ({ log }: ScreenState, { task, attempt }: { task: string; attempt: number }): LogBuffer =>
   log?.task === task && log.attempt === attempt ? log : emptyLog(task, attempt);
 
-const hourOf = ({ nowMs }: State): number => Math.floor(nowMs / 3_600_000);
+const hourOf = ({ nowMs }: ScreenState): number => Math.floor(nowMs / 3_600_000);
 
-/** With 2,000 tasks the rows take a millisecond, so they are made anew only when something that they show has changed. */
-function withRows(state: State, before?: State): State {
+/** Recomputes the derived rows, but only if their inputs have changed. With 2,000 tasks, this takes a millisecond. */
+function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenState {
   const { mesh, tasks, filters, nameOf, nowMs } = state;
   const areTasksSame =
-    tasks === before?.tasks && filters.tasks === before.filters.tasks && hourOf(state) === hourOf(before);
-  const arePeersSame = mesh === before?.mesh && filters.peers === before.filters.peers;
-  const groups = areTasksSame ? state.groups : matching(tasks.values(), filters.tasks, nameOf, nowMs);
+    tasks === previous?.tasks && filters.tasks === previous.filters.tasks && hourOf(state) === hourOf(previous);
+  const arePeersSame = mesh === previous?.mesh && filters.peers === previous.filters.peers;
+  const groups = areTasksSame ? state.groups : filterTaskGroups(tasks.values(), filters.tasks, nameOf, nowMs);
   return {
     ...state,
-    titleOf: tasks === before?.tasks ? state.titleOf : titlesOf(tasks.values()),
+    titleOf: tasks === previous?.tasks ? state.titleOf : createTitleFormatter(tasks.values()),
     groups,
     taskRows: areTasksSame ? state.taskRows : taskRows(groups),
     peerRows: arePeersSame ? state.peerRows : peerRows(mesh, filters.peers),
   };
 }
 
-function inSight(state: State): State {
+/** Keeps both cursors on a visible row. In follow mode, also selects the followed task. */
+function withUpdatedCursors(state: ScreenState): ScreenState {
   const { peersHeight, tasksHeight } = layoutOf(state);
   const { tasks } = state.cursors;
   const isLive = state.isFollowing && state.view === 'overview';
   return {
     ...state,
     cursors: {
-      tasks: settled(isLive ? { ...tasks, id: followed(state.groups) } : tasks, state.taskRows, tasksHeight),
-      peers: settled(state.cursors.peers, state.peerRows, peersHeight),
+      tasks: reconcileCursor(
+        isLive ? { ...tasks, id: followedTaskId(state.groups) } : tasks,
+        state.taskRows,
+        tasksHeight,
+      ),
+      peers: reconcileCursor(state.cursors.peers, state.peerRows, peersHeight),
     },
   };
 }

@@ -1,27 +1,27 @@
 import { wrap } from '../../base/width.ts';
-import { type State, selectedPeer, selectedTask } from './state.ts';
-import { historyLines, peerRowStory, taskStory } from './story.ts';
+import { type ScreenState, selectedPeer, selectedTask } from './state.ts';
+import { historyLines, peerDetailLines, taskDetailLines } from './story.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
-/** The views that fill the screen and are read from their first line: a story, a diff, and the help. */
-export function pageLines(state: State): readonly Line[] {
+/** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, and the help. */
+export function pageLines(state: ScreenState): readonly Line[] {
   if (state.view === 'help') return helpLines(state.columns);
   if (state.view === 'diff') return diffLines(state);
-  const most = Number.POSITIVE_INFINITY;
+  const maxLinesPerField = Number.POSITIVE_INFINITY;
   if (state.pane === 'peers') {
     const row = selectedPeer(state);
-    return row === null ? [] : peerRowStory(state, row, state.columns, most);
+    return row === null ? [] : peerDetailLines(state, row, state.columns, maxLinesPerField);
   }
   const task = selectedTask(state);
   if (task === null) return [];
   const history = historyLines(task, state.columns);
   return [
-    ...taskStory(state, task, state.columns, most),
+    ...taskDetailLines(state, task, state.columns, maxLinesPerField),
     ...(history.length === 0 ? [] : [[], [span(' What happened, the latest first', 'bold')], ...history]),
   ];
 }
 
-function diffLines(state: State): readonly Line[] {
+function diffLines(state: ScreenState): readonly Line[] {
   if (state.diff === null || state.diff.task !== selectedTask(state)?.id) return [[span(' …', 'dim')]];
   const [note = '', ...lines] = state.diff.lines;
   return [
@@ -37,7 +37,7 @@ function diffStyles(line: string): readonly Style[] {
   return line.startsWith('-') ? ['red'] : line.startsWith('+') ? ['bold'] : [];
 }
 
-const keys: readonly (readonly [keys: string, what: string])[] = [
+const keyHelp: readonly (readonly [keys: string, what: string])[] = [
   ['↑ ↓  j k', 'move'],
   ['PgUp PgDn', 'move by a page'],
   ['g G', 'to the first, to the last'],
@@ -51,14 +51,14 @@ const keys: readonly (readonly [keys: string, what: string])[] = [
   ['q', 'quit'],
 ];
 
-const notes = [
+const helpNotes = [
   'This screen changes nothing. To act on a task, run `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the number of its issue or the first 8 characters of its id.',
   '`peer status | cat` prints the screen once, and `peer status --json` is for programs.',
 ];
 
 const helpLines = (width: number): readonly Line[] => [
-  ...keys.map(([key, what]): Line => [span(`  ${key.padEnd(10)}`, 'bold'), span(what)]),
-  ...notes.flatMap((note): readonly Line[] => [
+  ...keyHelp.map(([key, description]): Line => [span(`  ${key.padEnd(10)}`, 'bold'), span(description)]),
+  ...helpNotes.flatMap((note): readonly Line[] => [
     [],
     ...wrap(note, Math.max(10, Math.min(width, 80) - 3)).map((line): Line => [span(`  ${line}`)]),
   ]),

@@ -3,21 +3,21 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import { connectToMesh, type MeshConnection } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 
-/** Between two looks at whether the peer of this PC runs. */
-const lookMs = 5_000;
-/** So many looks in a row must miss it. A restart takes less. */
-const missesToLeave = 3;
+/** How often to check whether the local peer is running. */
+const pollIntervalMs = 5_000;
+/** The number of consecutive failed checks before switching to client mode. A peer restart takes less time. */
+const maxFailedChecks = 3;
 
 /**
- * The connection of a screen that stays open while the peer of this PC starts and stops. In the meantime, a client shows
- * what the other PCs do. The peer itself knows more, and costs nothing extra.
+ * Keeps the live screen connected while the local peer stops and starts. Falls back to a temporary client while the
+ * peer is down. Switches back when it returns, because the peer knows more and needs no extra resources.
  */
-export class Reach implements AsyncDisposable {
+export class FailoverConnection implements AsyncDisposable {
   readonly #context: Context;
   #connection: MeshConnection;
 
   constructor(context: Context, connection: MeshConnection) {
-    // Words about the connection would break the picture.
+    // Suppress connection messages, which would corrupt the screen.
     this.#context = { ...context, err: () => {} };
     this.#connection = connection;
   }
@@ -26,16 +26,19 @@ export class Reach implements AsyncDisposable {
     return this.#connection.client;
   }
 
-  async follow(changeTo: (client: ControlClient) => void): Promise<never> {
-    const here = clientOf(this.#context);
-    for (let misses = 0; ; ) {
-      await delay(lookMs);
-      const isHere = await here.isThere().catch(() => false);
-      misses = isHere ? 0 : misses + 1;
-      const isRight = this.#connection.isClient ? !isHere : misses < missesToLeave;
-      const next = isRight ? null : await connectToMesh(this.#context, { needsTasks: true }).catch(() => null);
+  /** Polls the local peer forever, and calls `onSwitch` with the new client whenever the connection changes. */
+  async monitor(onSwitch: (client: ControlClient) => void): Promise<never> {
+    const localClient = clientOf(this.#context);
+    for (let failedChecks = 0; ; ) {
+      await delay(pollIntervalMs);
+      const isPeerRunning = await localClient.isPeerRunning().catch(() => false);
+      failedChecks = isPeerRunning ? 0 : failedChecks + 1;
+      const shouldKeepConnection = this.#connection.isClient ? !isPeerRunning : failedChecks < maxFailedChecks;
+      const next = shouldKeepConnection
+        ? null
+        : await connectToMesh(this.#context, { needsTasks: true }).catch(() => null);
       if (next === null) continue;
-      changeTo(next.client);
+      onSwitch(next.client);
       await this.#connection[Symbol.asyncDispose]();
       this.#connection = next;
     }

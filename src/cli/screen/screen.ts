@@ -6,55 +6,60 @@ import type { Context } from '../context.ts';
 import { DiffFeed } from './diff-feed.ts';
 import { effectOf, type KeyEffect } from './keys.ts';
 import { initialState, type ScreenInput, step } from './model.ts';
-import { Reach } from './reach.ts';
-import { wantedDiff, wantedLog } from './state.ts';
+import { FailoverConnection } from './reach.ts';
+import { diffTaskToLoad, logToLoad } from './state.ts';
 import { StatusFeed } from './status-feed.ts';
-import { abilitiesOf, Terminal } from './terminal/terminal.ts';
-import { screenLines } from './view.ts';
+import { detectCapabilities, Terminal } from './terminal/terminal.ts';
+import { renderScreen } from './view.ts';
 
-/** Between two pictures, unless a key was pressed. */
-const frameMs = 100;
-const clockMs = 1_000;
-const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Minimum time between repaints. A key press repaints immediately. */
+const frameIntervalMs = 100;
+const clockIntervalMs = 1_000;
+const exitSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Shows the mesh until the person in front of it quits. */
+/** Shows the live status screen until the user quits. */
 export async function showScreen(connection: MeshConnection, status: StatusJson, context: Context): Promise<void> {
-  await using reach = new Reach(context, connection);
+  await using failover = new FailoverConnection(context, connection);
   const { env } = context;
-  const terminal = new Terminal(process.stdin, process.stdout, abilitiesOf(env));
-  // However the process ends.
+  const terminal = new Terminal(process.stdin, process.stdout, detectCapabilities(env));
+  // Restore the terminal however the process ends.
   process.once('exit', () => terminal.close());
-  for (const signal of endSignals) {
+  for (const signal of exitSignals) {
     process.once(signal, () => {
       terminal.close();
       process.kill(process.pid, signal);
     });
   }
   try {
-    await untilQuit(reach, status, terminal, context);
+    await runScreenLoop(failover, status, terminal, context);
   } finally {
     terminal.close();
   }
 }
 
-async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, context: Context): Promise<void> {
+async function runScreenLoop(
+  failover: FailoverConnection,
+  status: StatusJson,
+  terminal: Terminal,
+  context: Context,
+): Promise<void> {
   const { env } = context;
   let state = initialState(status, terminal.size, Date.now());
-  let frame: NodeJS.Timeout | undefined;
+  let frameTimer: NodeJS.Timeout | undefined;
   const paint = (): void => {
-    clearTimeout(frame);
-    frame = undefined;
-    terminal.paint(screenLines(state));
+    clearTimeout(frameTimer);
+    frameTimer = undefined;
+    terminal.paint(renderScreen(state));
   };
   const update = (input: ScreenInput): void => {
     state = step(state, input);
-    feed.want(wantedLog(state));
-    diffs.want(wantedDiff(state));
-    frame ??= setTimeout(paint, frameMs);
+    feed.selectLog(logToLoad(state));
+    diffs.select(diffTaskToLoad(state));
+    frameTimer ??= setTimeout(paint, frameIntervalMs);
   };
-  const feed = new StatusFeed(reach.client, update);
+  const feed = new StatusFeed(failover.client, update);
   const diffs = new DiffFeed(
-    async (task) => (await import('../work/diff.ts')).diffOf(context, reach.client, task),
+    async (task) => (await import('../work/diff.ts')).computeDiff(context, failover.client, task),
     update,
   );
   const resize = (): void => {
@@ -67,35 +72,36 @@ async function untilQuit(reach: Reach, status: StatusJson, terminal: Terminal, c
     resize();
   };
   const quit = Promise.withResolvers<void>();
-  const perform: Readonly<Record<Exclude<KeyEffect['type'], 'open'>, () => void>> = {
+  const effectHandlers: Readonly<Record<Exclude<KeyEffect['type'], 'open'>, () => void>> = {
     quit: () => quit.resolve(),
     redraw: () => terminal.clear(),
-    /** As the terminal does it by itself for Ctrl-Z: to all processes of the command. SIGCONT wakes them. */
+    /** Sends SIGTSTP to the whole process group, as the terminal does for Ctrl-Z. SIGCONT resumes it. */
     suspend: () => {
       terminal.close();
       process.kill(0, 'SIGTSTP');
-      // Where no shell could wake it, the system does not stop it. Otherwise, SIGCONT is handled first.
-      setTimeout(() => setImmediate(() => terminal.isOpen || resume()), frameMs);
+      // Without a job-control shell, the system ignores SIGTSTP, so reopen the terminal. After a real stop, the SIGCONT
+      // handler runs first.
+      setTimeout(() => setImmediate(() => terminal.isOpen || resume()), frameIntervalMs);
     },
   };
   terminal.onKey((key) => {
     const effect = effectOf(state, key);
     if (effect === null) update({ type: 'key', key });
     else if (effect.type === 'open')
-      spawn('opening a page', () => open(effect.url, env, (text) => update({ type: 'notice', text })));
-    else perform[effect.type]();
+      spawn('opening a page', () => openUrl(effect.url, env, (text) => update({ type: 'notice', text })));
+    else effectHandlers[effect.type]();
     paint();
   });
-  process.stdin.once('end', perform.quit);
+  process.stdin.once('end', effectHandlers.quit);
   process.stdout.on('resize', resize);
   process.on('SIGCONT', resume);
   resume();
-  setInterval(() => update({ type: 'time', nowMs: Date.now() }), clockMs);
-  const reached = reach.follow((client) => feed.changeTo(client));
-  await Promise.race([quit.promise, feed.followEvents(), feed.poll(), reached]);
+  setInterval(() => update({ type: 'time', nowMs: Date.now() }), clockIntervalMs);
+  const monitoring = failover.monitor((client) => feed.setClient(client));
+  await Promise.race([quit.promise, feed.followEvents(), feed.poll(), monitoring]);
 }
 
-async function open(url: string, env: Context['env'], tell: (text: string) => void): Promise<void> {
-  tell(`opening ${url}`);
-  if (!(await openInBrowser(url, env))) tell(`no browser here; the address is\n${url}`);
+async function openUrl(url: string, env: Context['env'], showNotice: (text: string) => void): Promise<void> {
+  showNotice(`opening ${url}`);
+  if (!(await openInBrowser(url, env))) showNotice(`no browser here; the address is\n${url}`);
 }

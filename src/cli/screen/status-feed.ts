@@ -5,67 +5,72 @@ import { type ControlClient, ControlError, type ControlEvent } from '../../peer/
 import type { PeersJson } from '../../peer/control/shapes.ts';
 import type { ScreenInput } from './model.ts';
 
-const retryMs = 500;
-/** Changes are told together at most this often. */
+const reconnectDelayMs = 500;
+/** Task updates are batched for this long. */
 const batchMs = 50;
-/** Load and cost of the PCs come without an event. */
-const peersMs = 5_000;
-/** Between two looks at whether there is anything to ask. */
-const pulseMs = 1_000;
-/** A peer that has not answered by then is busy at best. */
-const silenceMs = 5_000;
-/** At most this part of the time goes into asking, however many tasks and PCs there are. */
-const statusShare = 1 / 20;
-const peersShare = 1 / 250;
+/** How often to poll the peers. Changes in load and cost have no event. */
+const peersIntervalMs = 5_000;
+/** How often the poll loop checks whether a request is due. */
+const tickIntervalMs = 1_000;
+/** The screen is marked stale if the peer does not respond within this time. */
+const responseTimeoutMs = 5_000;
+/** The maximum fraction of time spent on each kind of request, however many tasks and PCs there are. */
+const statusDutyCycle = 1 / 20;
+const peersDutyCycle = 1 / 250;
 
-/** Between two questions for more of a log: less often while nothing comes. */
-const logMs = { min: 500, max: 4_000 };
+/** The log poll interval, which backs off while there is no new output. */
+const logIntervalMs = { min: 500, max: 4_000 };
 /** The log loads once the selection has rested this long. */
 const debounceMs = 150;
 
-const stopped = 'the peer here has stopped; waiting for it';
-const silent = 'the peer here does not answer; waiting for it';
+const stoppedMessage = 'the peer here has stopped; waiting for it';
+const unresponsiveMessage = 'the peer here does not answer; waiting for it';
 
-/** What changes the picture though no task has changed: who can be reached. */
-const turns: readonly string[] = ['peer-up', 'peer-down'];
+/** Events that change which peers are reachable. They require a status refresh although no task has changed. */
+const reachabilityEvents: readonly string[] = ['peer-up', 'peer-down'];
 
-export interface WantedLog {
+export interface LogSelection {
   readonly task: string;
   readonly attempt: number;
 }
 
-type Source = Pick<ControlClient, 'events' | 'status' | 'peers' | 'log'>;
+type StatusClient = Pick<ControlClient, 'events' | 'status' | 'peers' | 'log'>;
 
-/** Tells what happens at the peer of this PC, across its restarts. Runs as long as the process. */
+/**
+ * Feeds the screen with updates from the local peer, and reconnects across its restarts. Runs until the process exits.
+ */
 export class StatusFeed {
-  #client: Source;
-  readonly #tell: (input: ScreenInput) => void;
-  readonly #changed = new Map<string, TaskJson>();
-  #batch: NodeJS.Timeout | null = null;
+  #client: StatusClient;
+  readonly #dispatch: (input: ScreenInput) => void;
+  readonly #pendingTasks = new Map<string, TaskJson>();
+  #batchTimer: NodeJS.Timeout | null = null;
   #isConnected = false;
   #isStatusDue = false;
-  /** Whether tasks wait. The reason changes with the load of the PCs, which was this when it was asked for. */
-  #hasWaiting = false;
-  #load = '';
-  #isAsking = false;
-  #statusFromMs = 0;
-  #peersFromMs = 0;
-  #peersSoonestMs = 0;
-  #log: WantedLog | null = null;
+  /**
+   * Whether any task is waiting. Wait reasons depend on the PCs' load, so a change from `#loadFingerprint` triggers a
+   * status refresh.
+   */
+  #hasWaitingTasks = false;
+  #loadFingerprint = '';
+  #isFetchingStatus = false;
+  #nextStatusAtMs = 0;
+  #nextPeersAtMs = 0;
+  #earliestPeersAtMs = 0;
+  #log: LogSelection | null = null;
 
-  constructor(client: Source, tell: (input: ScreenInput) => void) {
-    [this.#client, this.#tell] = [client, tell];
+  constructor(client: StatusClient, dispatch: (input: ScreenInput) => void) {
+    [this.#client, this.#dispatch] = [client, dispatch];
   }
 
-  /** Asks this one from now on, once the events of the other have ended. */
-  changeTo(client: Source): void {
+  /** Switches to another client. Its events are followed once the current event stream ends. */
+  setClient(client: StatusClient): void {
     this.#client = client;
   }
 
   async followEvents(): Promise<never> {
     for (;;) {
       const client = this.#client;
-      let reason = stopped;
+      let reason = stoppedMessage;
       try {
         for await (const event of client.events()) await this.#onEvent(event);
       } catch (error) {
@@ -74,67 +79,70 @@ export class StatusFeed {
       }
       this.#isConnected = false;
       if (client !== this.#client) continue;
-      this.#tell({ type: 'stale', reason });
-      await delay(retryMs);
+      this.#dispatch({ type: 'stale', reason });
+      await delay(reconnectDelayMs);
     }
   }
 
   async #onEvent(event: ControlEvent): Promise<void> {
     if (event.event === 'task') return this.#onTask(event.data);
     if (event.name === 'hello') {
-      await this.#askStatus();
+      await this.#fetchStatus();
       this.#isConnected = true;
-    } else if (turns.includes(event.name)) {
+    } else if (reachabilityEvents.includes(event.name)) {
       this.#isStatusDue = true;
     }
   }
 
   #onTask(task: TaskJson): void {
-    this.#changed.set(task.id, task);
-    this.#hasWaiting ||= task.waiting !== null;
-    this.#batch ??= setTimeout(() => this.#flush(), batchMs);
-    // It has begun or ended somewhere, so the load there has changed.
-    this.#peersFromMs = Math.min(this.#peersFromMs, this.#peersSoonestMs);
+    this.#pendingTasks.set(task.id, task);
+    this.#hasWaitingTasks ||= task.waiting !== null;
+    this.#batchTimer ??= setTimeout(() => this.#flush(), batchMs);
+    // A task may have started or ended, which changes a PC's load. Poll the peers sooner.
+    this.#nextPeersAtMs = Math.min(this.#nextPeersAtMs, this.#earliestPeersAtMs);
   }
 
-  /** What came while a whole picture was asked for may be newer than that, so it waits for it. */
+  /**
+   * Dispatches the batched task updates. Holds them back during a status request, because they may be newer than its
+   * response.
+   */
   #flush(): void {
-    this.#batch = null;
-    if (this.#isAsking || this.#changed.size === 0) return;
-    this.#tell({ type: 'tasks', tasks: [...this.#changed.values()] });
-    this.#changed.clear();
+    this.#batchTimer = null;
+    if (this.#isFetchingStatus || this.#pendingTasks.size === 0) return;
+    this.#dispatch({ type: 'tasks', tasks: [...this.#pendingTasks.values()] });
+    this.#pendingTasks.clear();
   }
 
-  async #askStatus(): Promise<void> {
+  async #fetchStatus(): Promise<void> {
     const startMs = performance.now();
-    [this.#isStatusDue, this.#isAsking] = [false, true];
+    [this.#isStatusDue, this.#isFetchingStatus] = [false, true];
     try {
       const status = await this.#client.status();
-      this.#hasWaiting = status.tasks.some(({ waiting }) => waiting !== null);
-      this.#load = loadOf(status);
-      this.#tell({ type: 'status', status });
+      this.#hasWaitingTasks = status.tasks.some(({ waiting }) => waiting !== null);
+      this.#loadFingerprint = loadFingerprintOf(status);
+      this.#dispatch({ type: 'status', status });
     } finally {
-      this.#isAsking = false;
+      this.#isFetchingStatus = false;
     }
     this.#flush();
     const nowMs = performance.now();
-    this.#statusFromMs = nowMs + (nowMs - startMs) / statusShare;
-    this.#peersFromMs = nowMs + peersMs;
+    this.#nextStatusAtMs = nowMs + (nowMs - startMs) / statusDutyCycle;
+    this.#nextPeersAtMs = nowMs + peersIntervalMs;
   }
 
-  /** Asks for what comes without an event. */
+  /** Polls for data that has no events. */
   async poll(): Promise<never> {
     for (;;) {
-      await delay(pulseMs);
+      await delay(tickIntervalMs);
       if (!this.#isConnected) continue;
       const timer = setTimeout(() => {
-        this.#tell({ type: 'stale', reason: silent });
+        this.#dispatch({ type: 'stale', reason: unresponsiveMessage });
         this.#isStatusDue = true;
-      }, silenceMs);
+      }, responseTimeoutMs);
       try {
-        await this.#ask(performance.now());
+        await this.#fetchIfDue(performance.now());
       } catch (error) {
-        // The events say that the peer is gone.
+        // Ignore connection errors: `followEvents` reports that the peer is gone.
         if (!(error instanceof ControlError)) throw error;
       } finally {
         clearTimeout(timer);
@@ -142,46 +150,46 @@ export class StatusFeed {
     }
   }
 
-  async #ask(startMs: number): Promise<void> {
-    if (this.#isStatusDue && startMs >= this.#statusFromMs) return this.#askStatus();
-    if (startMs < this.#peersFromMs) return;
-    const answer = await this.#client.peers();
-    this.#tell({ type: 'peers', peers: answer });
-    this.#isStatusDue ||= this.#hasWaiting && loadOf(answer) !== this.#load;
+  async #fetchIfDue(startMs: number): Promise<void> {
+    if (this.#isStatusDue && startMs >= this.#nextStatusAtMs) return this.#fetchStatus();
+    if (startMs < this.#nextPeersAtMs) return;
+    const response = await this.#client.peers();
+    this.#dispatch({ type: 'peers', peers: response });
+    this.#isStatusDue ||= this.#hasWaitingTasks && loadFingerprintOf(response) !== this.#loadFingerprint;
     const nowMs = performance.now();
-    this.#peersFromMs = nowMs + Math.max(peersMs, (nowMs - startMs) / peersShare);
-    this.#peersSoonestMs = nowMs + Math.max(pulseMs, (nowMs - startMs) / statusShare);
+    this.#nextPeersAtMs = nowMs + Math.max(peersIntervalMs, (nowMs - startMs) / peersDutyCycle);
+    this.#earliestPeersAtMs = nowMs + Math.max(tickIntervalMs, (nowMs - startMs) / statusDutyCycle);
   }
 
-  /** Tells this log from its beginning and as it grows, until another one is wanted. */
-  want(log: WantedLog | null): void {
+  /** Streams `log` from its beginning until another log is selected. */
+  selectLog(log: LogSelection | null): void {
     if (log?.task === this.#log?.task && log?.attempt === this.#log?.attempt) return;
     this.#log = log;
     if (log !== null) spawn('following a log', () => this.#followLog(log));
   }
 
-  async #followLog(log: WantedLog): Promise<void> {
-    let [offset, pauseMs] = [0, logMs.min];
+  async #followLog(log: LogSelection): Promise<void> {
+    let [offset, delayMs] = [0, logIntervalMs.min];
     await delay(debounceMs);
     while (this.#log === log) {
-      const piece = await this.#client.log(log.task, log.attempt, offset).catch(unavailable);
+      const chunk = await this.#client.log(log.task, log.attempt, offset).catch(unavailable);
       if (this.#log !== log) return;
-      if ('unavailable' in piece) {
-        this.#tell({ type: 'no-log', ...log, reason: piece.unavailable });
+      if ('unavailable' in chunk) {
+        this.#dispatch({ type: 'no-log', ...log, reason: chunk.unavailable });
       } else {
-        this.#tell({ type: 'log', ...log, text: piece.text, isStart: offset === 0 });
-        offset = piece.nextOffset;
-        if (piece.end) return;
-        pauseMs = piece.text === '' ? Math.min(logMs.max, pauseMs * 2) : logMs.min;
-        // There may be more at once.
-        if (piece.text !== '') continue;
+        this.#dispatch({ type: 'log', ...log, text: chunk.text, isStart: offset === 0 });
+        offset = chunk.nextOffset;
+        if (chunk.end) return;
+        delayMs = chunk.text === '' ? Math.min(logIntervalMs.max, delayMs * 2) : logIntervalMs.min;
+        // More output may be ready, so do not wait.
+        if (chunk.text !== '') continue;
       }
-      await delay(pauseMs);
+      await delay(delayMs);
     }
   }
 }
 
-const loadOf = ({ peers }: Pick<PeersJson, 'peers'>): string =>
+const loadFingerprintOf = ({ peers }: Pick<PeersJson, 'peers'>): string =>
   JSON.stringify(
     peers.map(({ peer, running, executor, unavailable, noGitHub }) => [peer, running, executor, unavailable, noGitHub]),
   );

@@ -1,10 +1,10 @@
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
-import { registryVariable } from '../../sandbox/files/registry-settings.ts';
+import { registryVariablePattern } from '../../sandbox/files/registry-settings.ts';
 import { certificateVariables } from '../../sandbox/processes/environment.ts';
 import type { Context } from '../context.ts';
 
-/** What a peer reads from its environment. It gets PEER_HOME and PATH from its start script. */
+/** Environment variables that are saved for the service. The start script sets PEER_HOME and PATH. */
 const SavedVariables: readonly string[] = [
   ...[
     'PEER_MESH_KEY',
@@ -25,23 +25,30 @@ const SavedVariables: readonly string[] = [
   ...certificateVariables,
 ];
 
-const heading = '# The environment of the peer that runs as a service, read at each start. One NAME=value a line.';
+const fileHeader = '# The environment of the peer that runs as a service, read at each start. One NAME=value a line.';
 
 /**
- * The new text of the `environment` file. Variables that are set now replace saved ones, and other saved ones stay.
- * `before` is the old text, or empty. `passEnv` names further variables, which agents get.
+ * Returns the new content of the `environment` file. Variables that are currently set replace their saved values, and
+ * other saved lines are kept. `previousText` is the old content, or empty. `passEnv` lists extra variables to pass to
+ * agents.
  */
-export function savedEnvironment(before: string, env: Context['env'], passEnv: readonly string[] = []): string {
-  const registries = Object.keys(env).filter((name) => registryVariable.test(name));
-  const now = [...new Set([...SavedVariables, ...registries, ...passEnv])].flatMap((name) => {
+export function mergeEnvironmentFile(
+  previousText: string,
+  env: Context['env'],
+  passEnv: readonly string[] = [],
+): string {
+  const registryVariables = Object.keys(env).filter((name) => registryVariablePattern.test(name));
+  const currentEntries = [...new Set([...SavedVariables, ...registryVariables, ...passEnv])].flatMap((name) => {
     const value = env[name]?.trim() ?? '';
     if (/[\r\n\0]/.test(value)) throw usageError(`${name} has several lines: set it to one`);
-    return value === '' ? [] : [{ name, line: `${name}=${quoted(value)}` }];
+    return value === '' ? [] : [{ name, line: `${name}=${shellQuote(value)}` }];
   });
-  const kept = before.split('\n').filter((line) => line !== '' && !now.some(({ name }) => line.startsWith(`${name}=`)));
-  return `${[...(before === '' ? [heading] : []), ...kept, ...now.map(({ line }) => line)].join('\n')}\n`;
+  const preservedLines = previousText
+    .split('\n')
+    .filter((line) => line !== '' && !currentEntries.some(({ name }) => line.startsWith(`${name}=`)));
+  return `${[...(previousText === '' ? [fileHeader] : []), ...preservedLines, ...currentEntries.map(({ line }) => line)].join('\n')}\n`;
 }
 
-/** The names of the variables in the file. */
-export const namesIn = (text: string): readonly string[] =>
+/** Returns the sorted variable names in an `environment` file. */
+export const parseVariableNames = (text: string): readonly string[] =>
   [...text.matchAll(/^(\w+)=/gm)].map(([, name = '']) => name).toSorted();

@@ -4,21 +4,22 @@ import { homedir, userInfo } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import { hangsAfterMs, run } from '../../base/run.ts';
+import { defaultCommandTimeoutMs, run } from '../../base/run.ts';
 import { cliPath } from '../../daemon/program/own-program.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { readSecret } from '../../peer/home/files.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
-import { programIn } from '../../sandbox/processes/search-path.ts';
+import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
-import { namesIn, savedEnvironment } from './environment.ts';
-import { otherOwner, otherOwnerText, serviceManager } from './manager.ts';
+import { mergeEnvironmentFile, parseVariableNames } from './environment.ts';
+import { detectServiceManager, findOtherOwner, otherOwnerText } from './manager.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { ServiceFiles, startScript } from './start-script.ts';
+import { generateStartScript, ServiceFiles } from './start-script.ts';
 
 /**
- * Runs the peer as a service from now on, with these options for `peer start`. Nothing changes if they are wrong.
+ * Installs and starts the peer as a service, with the given `peer start` options. Changes nothing if the options are
+ * invalid.
  * @throws CliError
  */
 export async function installService(context: Context, options: readonly string[]): Promise<void> {
@@ -26,81 +27,87 @@ export async function installService(context: Context, options: readonly string[
   if (env.SUDO_USER && process.getuid?.() === 0) {
     throw usageError('the service belongs to you, not to root: run `peer service install` without sudo');
   }
-  const manager = await serviceManager(env);
+  const manager = await detectServiceManager(env);
   await manager.check();
   const home = await openHome(env);
-  refuseOtherOwner(manager, home);
+  assertOwnsService(manager, home);
   if ((await loadMesh(home, env)) === null) {
     throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
   }
-  await refuseBesideOther(context, manager, 'install the service');
-  await makeFiles(context, home, options);
+  await assertNoManualPeer(context, manager, 'install the service');
+  await writeServiceFiles(context, home, options);
   await manager.install(join(home.service, ServiceFiles.script));
-  await untilRunning(context, manager);
+  await waitUntilRunning(context, manager);
 }
 
-function refuseOtherOwner(manager: ServiceManager, home: Home): void {
-  const owner = otherOwner(manager, home);
+function assertOwnsService(manager: ServiceManager, home: Home): void {
+  const owner = findOtherOwner(manager, home);
   if (owner !== null) throw usageError(otherOwnerText(owner));
 }
 
-/** A service cannot start while a peer runs that a person has started. */
-async function refuseBesideOther(context: Context, manager: ServiceManager, then: string): Promise<void> {
-  if ((await clientOf(context).isThere()) && !(await manager.isActive()))
-    throw usageError(`a peer is running here already: stop it with \`peer stop\`, then ${then}`);
+/** Throws if a manually started peer is running, because the service cannot start next to it. */
+async function assertNoManualPeer(context: Context, manager: ServiceManager, nextStep: string): Promise<void> {
+  if ((await clientOf(context).isPeerRunning()) && !(await manager.isActive()))
+    throw usageError(`a peer is running here already: stop it with \`peer stop\`, then ${nextStep}`);
 }
 
-/** The service of this state folder. Null if there is none, or if it belongs to another folder. */
-export async function serviceOf(home: Home, env: Context['env']): Promise<ServiceManager | null> {
+/**
+ * Returns the manager of this state folder's service. Returns null if no service is installed or it belongs to another
+ * folder.
+ */
+export async function findInstalledService(home: Home, env: Context['env']): Promise<ServiceManager | null> {
   if (!existsSync(join(home.service, ServiceFiles.script))) return null;
-  const manager = await serviceManager(env);
-  return manager.isInstalled() && otherOwner(manager, home) === null ? manager : null;
+  const manager = await detectServiceManager(env);
+  return manager.isInstalled() && findOtherOwner(manager, home) === null ? manager : null;
 }
 
-/** Starts the service again, with the keys and the programs that it finds now. */
+/** Restarts the service, which reloads its keys and resolves its executables again. */
 export async function restartService(context: Context, manager: ServiceManager): Promise<void> {
-  await refuseBesideOther(context, manager, 'start the service');
+  await assertNoManualPeer(context, manager, 'start the service');
   await manager.restart();
-  await untilRunning(context, manager);
+  await waitUntilRunning(context, manager);
 }
 
-/** Writes the files to a new folder, which replaces the old one only if a peer could start with them. */
-async function makeFiles(context: Context, home: Home, options: readonly string[]): Promise<void> {
+/**
+ * Writes the service files to a staging folder. The staging folder replaces the current one only if the start check
+ * passes.
+ */
+async function writeServiceFiles(context: Context, home: Home, options: readonly string[]): Promise<void> {
   const { env } = context;
-  const earlier = await readSecret(join(home.service, ServiceFiles.environment));
-  const environment = savedEnvironment(earlier ?? '', env, (await loadConfig(home)).passEnv);
-  const folder = `${home.service}.new`;
-  const start = { peerHome: home.folder, shell: userInfo().shell || '/bin/sh', node: process.execPath, cli: cliPath };
+  const previousEnvironment = await readSecret(join(home.service, ServiceFiles.environment));
+  const environment = mergeEnvironmentFile(previousEnvironment ?? '', env, (await loadConfig(home)).passEnv);
+  const stagingFolder = `${home.service}.new`;
+  const launch = { peerHome: home.folder, shell: userInfo().shell || '/bin/sh', node: process.execPath, cli: cliPath };
   const files = {
-    [ServiceFiles.script]: startScript({ ...start, isOnPath: await isOnPath(env), options }),
+    [ServiceFiles.script]: generateStartScript({ ...launch, isOnPath: await isOnPath(env), options }),
     [ServiceFiles.environment]: environment,
     [ServiceFiles.path]: env.PATH ?? '',
   };
   try {
-    await rm(folder, { recursive: true, force: true });
-    await mkdir(folder, { mode: 0o700 });
-    for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o600 });
-    await checkStart(context, join(folder, ServiceFiles.script));
+    await rm(stagingFolder, { recursive: true, force: true });
+    await mkdir(stagingFolder, { mode: 0o700 });
+    for (const [name, text] of Object.entries(files)) await writeFile(join(stagingFolder, name), text, { mode: 0o600 });
+    await checkStart(context, join(stagingFolder, ServiceFiles.script));
     await rm(home.service, { recursive: true, force: true });
-    await rename(folder, home.service);
+    await rename(stagingFolder, home.service);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(stagingFolder, { recursive: true, force: true });
   }
-  const names = namesIn(environment);
+  const names = parseVariableNames(environment);
   if (names.length > 0) {
     const file = join(home.service, ServiceFiles.environment);
     context.err(`the service uses ${names.join(', ')} from ${file}, which only you can read`);
   }
 }
 
-/** Whether `peer` in a terminal is this program. */
+/** Whether `peer` on the PATH resolves to this CLI. */
 async function isOnPath(env: Context['env']): Promise<boolean> {
-  const found = await programIn((env.PATH ?? '').split(delimiter), 'peer');
-  return found !== null && (await realpath(found)) === cliPath;
+  const executable = await findExecutable((env.PATH ?? '').split(delimiter), 'peer');
+  return executable !== null && (await realpath(executable)) === cliPath;
 }
 
 /**
- * Lets the script check the options in the same way as the service runs it: with a minimal environment and no terminal.
+ * Runs the start script with `--check` under the same conditions as the service: a minimal environment and no terminal.
  */
 async function checkStart({ env, cwd, err }: Context, script: string): Promise<void> {
   const { username } = userInfo();
@@ -109,10 +116,10 @@ async function checkStart({ env, cwd, err }: Context, script: string): Promise<v
     exitCode,
     stdout,
     stderr,
-    reason: why,
+    reason: failureReason,
   } = await run('/bin/sh', [script, '--check'], {
     env: { HOME: env.HOME || homedir(), USER: username, LOGNAME: username, PATH: '/usr/local/bin:/usr/bin:/bin' },
-    // Relative paths in the options start here.
+    // Relative paths in the options resolve against this directory.
     cwd,
   });
   if (!failed) return err([stderr, stdout].filter((text) => text !== '').join('\n'));
@@ -120,15 +127,15 @@ async function checkStart({ env, cwd, err }: Context, script: string): Promise<v
     stderr
       .split('\n')
       .at(-1)
-      ?.replace(/^peer: /, '') || why;
+      ?.replace(/^peer: /, '') || failureReason;
   throw new CliError(exitCode === ExitCodes.usage ? ExitCodes.usage : ExitCodes.failed, reason);
 }
 
-async function untilRunning(context: Context, manager: ServiceManager): Promise<void> {
+async function waitUntilRunning(context: Context, manager: ServiceManager): Promise<void> {
   const client = clientOf(context);
-  const end = performance.now() + hangsAfterMs;
-  while (!(await client.isThere())) {
-    if (performance.now() > end || !(await manager.isActive())) {
+  const deadline = performance.now() + defaultCommandTimeoutMs;
+  while (!(await client.isPeerRunning())) {
+    if (performance.now() > deadline || !(await manager.isActive())) {
       throw new CliError(
         ExitCodes.failed,
         `the service is installed, but its peer does not start: \`${manager.logCommand}\` says why`,
@@ -138,11 +145,14 @@ async function untilRunning(context: Context, manager: ServiceManager): Promise<
   }
 }
 
-/** Stops the peer and removes the service; false if there is none. The state folder stays, without the keys. */
+/**
+ * Stops the peer and removes the service and its saved keys. Keeps the rest of the state folder. Returns false if no
+ * service is installed.
+ */
 export async function uninstallService({ env }: Context, home: Home): Promise<boolean> {
-  const manager = await serviceManager(env);
+  const manager = await detectServiceManager(env);
   if (!manager.isInstalled()) return false;
-  refuseOtherOwner(manager, home);
+  assertOwnsService(manager, home);
   await manager.uninstall();
   await rm(home.service, { recursive: true, force: true });
   return true;

@@ -3,40 +3,40 @@ import { rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { launchdLog } from '../../base/systems/macos.ts';
+import { launchdLogPath } from '../../base/systems/macos.ts';
 import type { Context } from '../context.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { outputOf, runTool, writeDefinition } from './tool.ts';
+import { runTool, tryRunTool, writeServiceDefinition } from './tool.ts';
 
 const label = 'issue-mesh';
-/** `bootout` returns before the peer has ended, and the next one cannot start until then. */
-const stopMs = 25_000;
-/** After that, `bootstrap` may still fail for some seconds. */
-const releaseMs = 20_000;
-/** `bootstrap` returns before the peer has a process. */
-const spawnMs = 5_000;
+/** `bootout` returns before the peer exits, and the next peer cannot start until then. */
+const stopTimeoutMs = 25_000;
+/** `bootstrap` can keep failing for several seconds after the old peer has exited. */
+const bootstrapTimeoutMs = 20_000;
+/** `bootstrap` returns before the peer process is spawned. */
+const spawnTimeoutMs = 5_000;
 
-/** A launch agent of this user. */
-export function launchd(env: Context['env']): ServiceManager {
+/** Manages the peer as a launchd agent of the current user. */
+export function createLaunchdManager(env: Context['env']): ServiceManager {
   const home = env.HOME || homedir();
-  const [file, log] = [join(home, 'Library', 'LaunchAgents', `${label}.plist`), launchdLog(home)];
+  const [file, log] = [join(home, 'Library', 'LaunchAgents', `${label}.plist`), launchdLogPath(home)];
   const logCommand = `tail -F '${log}'`;
   const domain = `gui/${userInfo().uid}`;
   const service = `${domain}/${label}`;
-  const print = (): Promise<string | null> => outputOf(env, ['launchctl', 'print', service]);
-  // A peer that a person has stopped is still known here, without a process.
-  const isActive = async (): Promise<boolean> => /^\s*pid = \d/m.test((await print()) ?? '');
+  const printService = (): Promise<string | null> => tryRunTool(env, ['launchctl', 'print', service]);
+  // Check for a pid: launchd still lists a peer that the user has stopped.
+  const isActive = async (): Promise<boolean> => /^\s*pid = \d/m.test((await printService()) ?? '');
   const stop = async (): Promise<void> => {
-    await outputOf(env, ['launchctl', 'bootout', service]);
-    await until(async () => (await print()) === null, stopMs);
+    await tryRunTool(env, ['launchctl', 'bootout', service]);
+    await waitUntil(async () => (await printService()) === null, stopTimeoutMs);
   };
   const start = async (): Promise<void> => {
-    const fix = `\`${logCommand}\` may say why`;
+    const hint = `\`${logCommand}\` may say why`;
     const command = ['launchctl', 'bootstrap', domain, file] as const;
-    await runTool(env, ['launchctl', 'enable', service], fix);
-    const isStarted = await until(async () => (await outputOf(env, command)) !== null, releaseMs);
-    if (!isStarted) await runTool(env, command, fix);
-    await until(isActive, spawnMs);
+    await runTool(env, ['launchctl', 'enable', service], hint);
+    const isStarted = await waitUntil(async () => (await tryRunTool(env, command)) !== null, bootstrapTimeoutMs);
+    if (!isStarted) await runTool(env, command, hint);
+    await waitUntil(isActive, spawnTimeoutMs);
   };
   return {
     logCommand,
@@ -44,12 +44,12 @@ export function launchd(env: Context['env']): ServiceManager {
     bootCommand: null,
     isActive,
     isInstalled: () => existsSync(file),
-    script: () => scriptInPlist(readFileSync(file, 'utf8')),
+    scriptPath: () => parsePlistScript(readFileSync(file, 'utf8')),
     startsAt: async () => 'login',
     check: () => runTool(env, ['launchctl', 'print', domain], 'log in on the screen of this Mac, and without sudo'),
     install: async (script) => {
       await stop();
-      await writeDefinition(file, plistText(script, log));
+      await writeServiceDefinition(file, plistText(script, log));
       await start();
     },
     restart: async () => {
@@ -58,24 +58,25 @@ export function launchd(env: Context['env']): ServiceManager {
     },
     uninstall: async () => {
       await stop();
-      for (const one of [file, log, `${log}.1`]) await rm(one, { force: true });
+      for (const path of [file, log, `${log}.1`]) await rm(path, { force: true });
     },
   };
 }
 
-/** Whether it becomes so in this time. */
-async function until(isSo: () => Promise<boolean>, ms: number): Promise<boolean> {
-  const end = performance.now() + ms;
-  while (!(await isSo())) {
-    if (performance.now() > end) return false;
+/** Polls `condition` until it is true. Returns false on timeout. */
+async function waitUntil(condition: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (!(await condition())) {
+    if (performance.now() > deadline) return false;
     await delay(100);
   }
   return true;
 }
 
 /**
- * `ProcessType`: without it, macOS slows down the peer and all that its agents run.
- * `ExitTimeOut`: the peer saves the work of its agents before it ends. That takes up to 10 s.
+ * Returns the launch agent's plist.
+ * `ProcessType`: without it, macOS throttles the peer and every process that its agents run.
+ * `ExitTimeOut`: the peer needs up to 10 s to save its agents' work before it exits.
  */
 export const plistText = (script: string, log: string): string => `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
@@ -86,7 +87,7 @@ export const plistText = (script: string, log: string): string => `<?xml version
   <key>ProgramArguments</key>
   <array>
     <string>/bin/sh</string>
-    <string>${escaped(script)}</string>
+    <string>${escapeXml(script)}</string>
   </array>
   <key>RunAtLoad</key>
   <true/>
@@ -102,16 +103,17 @@ export const plistText = (script: string, log: string): string => `<?xml version
   <key>ExitTimeOut</key>
   <integer>20</integer>
   <key>StandardOutPath</key>
-  <string>${escaped(log)}</string>
+  <string>${escapeXml(log)}</string>
   <key>StandardErrorPath</key>
-  <string>${escaped(log)}</string>
+  <string>${escapeXml(log)}</string>
 </dict>
 </plist>
 `;
 
-const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+const escapeXml = (text: string): string =>
+  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
-export const scriptInPlist = (text: string): string | null =>
+export const parsePlistScript = (text: string): string | null =>
   /<string>\/bin\/sh<\/string>\s*<string>([^<]*)</
     .exec(text)?.[1]
     ?.replaceAll('&gt;', '>')

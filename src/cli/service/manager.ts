@@ -1,32 +1,35 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname } from 'node:path';
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { programIn } from '../../sandbox/processes/search-path.ts';
+import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import type { Context } from '../context.ts';
-import { launchd } from './launchd.ts';
+import { createLaunchdManager } from './launchd.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { systemd } from './systemd.ts';
+import { createSystemdManager } from './systemd.ts';
 
-/** @throws CliError if this PC has none. */
-export async function serviceManager(env: Context['env']): Promise<ServiceManager> {
+/**
+ * Detects launchd or systemd.
+ * @throws CliError if this PC has neither.
+ */
+export async function detectServiceManager(env: Context['env']): Promise<ServiceManager> {
   const folders = (env.PATH ?? '').split(delimiter);
-  if ((await programIn(folders, 'launchctl')) !== null) return launchd(env);
-  if ((await programIn(folders, 'systemctl')) !== null) return systemd(env);
+  if ((await findExecutable(folders, 'launchctl')) !== null) return createLaunchdManager(env);
+  if ((await findExecutable(folders, 'systemctl')) !== null) return createSystemdManager(env);
   throw usageError('this PC has neither systemd nor launchd: let its own init system run `peer start`');
 }
 
 /**
- * A user has one service. Returns the state folder that it belongs to, if that is another one than `home`. A service
- * whose folder is gone belongs to nobody.
+ * Returns the state folder that owns the user's only service, if that folder is not `home`. Otherwise returns null. A
+ * service whose folder was deleted has no owner.
  */
-export function otherOwner(manager: ServiceManager, home: Home): string | null {
-  const script = manager.isInstalled() ? manager.script() : null;
+export function findOtherOwner(manager: ServiceManager, home: Home): string | null {
+  const script = manager.isInstalled() ? manager.scriptPath() : null;
   if (script === null || !existsSync(script)) return null;
-  const isOwn = existsSync(home.service) && realpathSync(home.service) === realpathSync(dirname(script));
-  return isOwn ? null : dirname(dirname(script));
+  const isOwnedByHome = existsSync(home.service) && realpathSync(home.service) === realpathSync(dirname(script));
+  return isOwnedByHome ? null : dirname(dirname(script));
 }
 
 export const otherOwnerText = (folder: string): string =>
-  `your service belongs to the state folder ${folder}: to remove it, run \`PEER_HOME=${quoted(folder)} peer service uninstall\``;
+  `your service belongs to the state folder ${folder}: to remove it, run \`PEER_HOME=${shellQuote(folder)} peer service uninstall\``;

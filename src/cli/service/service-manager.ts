@@ -1,23 +1,26 @@
-/** What starts programs for the user of this PC: systemd, or launchd on a Mac. */
+/** Controls the peer's user-level service: systemd on Linux, launchd on macOS. */
 export interface ServiceManager {
-  /** Shows the peer's log. */
+  /** Shell command that shows the peer's log. */
   readonly logCommand: string;
   readonly startCommand: string;
-  /** @throws CliError if it cannot be used now. Changes nothing. */
+  /**
+   * Checks that the service manager is usable. Has no side effects.
+   * @throws CliError if it is not.
+   */
   check(): Promise<void>;
   isInstalled(): boolean;
-  /** The script that the installed service runs; null if a person has rewritten that line. */
-  script(): string | null;
-  isActive(): Promise<boolean>;
-  /** When the peer starts by itself. */
-  startsAt(): Promise<'boot' | 'login'>;
-  /** The command that changes `login` to `boot`, or null if there is none. */
-  readonly bootCommand: string | null;
   /**
-   * Starts the peer with this script, now and automatically from now on. A running service first hands over its work.
+   * Returns the path of the script that the service runs, or null if the user has edited that line of the definition.
    */
+  scriptPath(): string | null;
+  isActive(): Promise<boolean>;
+  /** Returns when the service starts automatically. */
+  startsAt(): Promise<'boot' | 'login'>;
+  /** Shell command that makes the service start at boot instead of at login. Null if unsupported. */
+  readonly bootCommand: string | null;
+  /** Installs, enables and starts the service with this script. A running service hands over its work first. */
   install(script: string): Promise<void>;
-  /** Starts it again, or for the first time. A running peer first hands over its work. */
+  /** Starts or restarts the service. A running peer hands over its work first. */
   restart(): Promise<void>;
   /** Stops the peer, which hands over its work, and removes the service. */
   uninstall(): Promise<void>;

@@ -1,38 +1,39 @@
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 
-/** Names of files in the service's folder of the state folder. */
+/** File names in the service's subfolder of the state folder. */
 export const ServiceFiles = { script: 'start.sh', environment: 'environment', path: 'path' } as const;
 
 export interface ServiceLaunch {
   /** The state folder. */
   readonly peerHome: string;
-  /** The person's login shell. */
+  /** The user's login shell. */
   readonly shell: string;
-  /** The programs that run `peer` now, as absolute paths. */
+  /** Absolute paths of the current Node executable and (below) the CLI entry point. */
   readonly node: string;
   readonly cli: string;
-  /** Whether `peer` on the PATH is that same program. */
+  /** Whether `peer` on the PATH resolves to `cli`. */
   readonly isOnPath: boolean;
   /** The options for `peer start`. */
   readonly options: readonly string[];
 }
 
 /**
- * The shell script that a service manager runs. It gives the peer the PATH and the keys, as a terminal would. After an
- * update, Node and the agent may be in other folders, so it asks the login shell for the PATH at each start.
+ * Generates the shell script that the service manager runs. The script gives the peer the same PATH and keys as a
+ * terminal would. It queries the login shell for the PATH on every start, because an upgrade can move Node or the agent
+ * CLI.
  */
-export function startScript({ peerHome, shell, node, cli, isOnPath, options }: ServiceLaunch): string {
-  const byName = 'command -v peer >/dev/null && exec peer "$@"';
-  const byPath = `[ -f ${quoted(cli)} ] && exec "$node" ${quoted(cli)} "$@"`;
+export function generateStartScript({ peerHome, shell, node, cli, isOnPath, options }: ServiceLaunch): string {
+  const execFromPath = 'command -v peer >/dev/null && exec peer "$@"';
+  const execAbsolutePath = `[ -f ${shellQuote(cli)} ] && exec "$node" ${shellQuote(cli)} "$@"`;
   return `#!/bin/sh
 # Starts the peer as a service. Written by \`peer service install\`: run it again to change the options.
-PEER_HOME=${quoted(peerHome)}
+PEER_HOME=${shellQuote(peerHome)}
 export PEER_HOME
-set -- start${options.map((option) => ` ${quoted(option)}`).join('')} "$@"
+set -- start${options.map((option) => ` ${shellQuote(option)}`).join('')} "$@"
 
 # The PATH of the login shell. If it does not answer in 10 s, its last answer is used.
 here=$(dirname "$0")
-PATH_FILE="$here/${ServiceFiles.path}.new" ${quoted(shell)} -lic 'printenv PATH | tee "$PATH_FILE"' </dev/null >/dev/null 2>&1 &
+PATH_FILE="$here/${ServiceFiles.path}.new" ${shellQuote(shell)} -lic 'printenv PATH | tee "$PATH_FILE"' </dev/null >/dev/null 2>&1 &
 shell=$!
 (sleep 10; kill -9 $shell) </dev/null >/dev/null 2>&1 &
 limit=$!
@@ -53,12 +54,12 @@ while IFS= read -r line || [ -n "$line" ]; do
   export "$name=$value"
 done <"$here/${ServiceFiles.environment}"
 
-node=${quoted(node)}
+node=${shellQuote(node)}
 [ -x "$node" ] || node=$(command -v node)
 if [ -n "$node" ]; then
   PATH=$PATH:$(dirname "$node")
   export PATH
-  ${(isOnPath ? [byName, byPath] : [byPath, byName]).join('\n  ')}
+  ${(isOnPath ? [execFromPath, execAbsolutePath] : [execAbsolutePath, execFromPath]).join('\n  ')}
 fi
 echo 'peer: Node or issue-mesh is gone from this PC: install them again, then run \`peer service install\`' >&2
 exit 2

@@ -4,22 +4,22 @@ import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../context.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { outputOf, runTool, writeDefinition } from './tool.ts';
+import { runTool, tryRunTool, writeServiceDefinition } from './tool.ts';
 
 const unit = 'issue-mesh.service';
 
-/** A unit of this user's own systemd. */
-export function systemd(given: Context['env']): ServiceManager {
+/** Manages the peer as a systemd user unit. */
+export function createSystemdManager(baseEnv: Context['env']): ServiceManager {
   const { username, uid } = userInfo();
-  const config = given.XDG_CONFIG_HOME || join(given.HOME || homedir(), '.config');
-  const file = join(config, 'systemd', 'user', unit);
-  // Without this variable, as after `su`, systemctl cannot find the user's systemd.
-  const env = { ...given, XDG_RUNTIME_DIR: given.XDG_RUNTIME_DIR || `/run/user/${uid}` };
+  const configHome = baseEnv.XDG_CONFIG_HOME || join(baseEnv.HOME || homedir(), '.config');
+  const file = join(configHome, 'systemd', 'user', unit);
+  // systemctl needs XDG_RUNTIME_DIR to find the user's systemd instance. The variable is unset after `su`.
+  const env = { ...baseEnv, XDG_RUNTIME_DIR: baseEnv.XDG_RUNTIME_DIR || `/run/user/${uid}` };
   const logCommand = 'journalctl --user -u issue-mesh';
   const systemctl = (...args: readonly string[]): Promise<void> =>
     runTool(env, ['systemctl', '--user', ...args], `\`${logCommand}\` may say why`);
-  const lingers = async (): Promise<boolean> =>
-    (await outputOf(env, ['loginctl', 'show-user', username, '--property=Linger', '--value'])) === 'yes';
+  const isLingerEnabled = async (): Promise<boolean> =>
+    (await tryRunTool(env, ['loginctl', 'show-user', username, '--property=Linger', '--value'])) === 'yes';
   const restart = (): Promise<void> => systemctl('restart', unit);
   return {
     restart,
@@ -27,19 +27,20 @@ export function systemd(given: Context['env']): ServiceManager {
     startCommand: 'systemctl --user start issue-mesh',
     bootCommand: `sudo loginctl enable-linger ${username}`,
     isInstalled: () => existsSync(file),
-    script: () => scriptInUnit(readFileSync(file, 'utf8')),
-    isActive: async () => (await outputOf(env, ['systemctl', '--user', 'is-active', unit])) !== null,
-    startsAt: async () => ((await lingers()) ? 'boot' : 'login'),
+    scriptPath: () => parseUnitScript(readFileSync(file, 'utf8')),
+    isActive: async () => (await tryRunTool(env, ['systemctl', '--user', 'is-active', unit])) !== null,
+    startsAt: async () => ((await isLingerEnabled()) ? 'boot' : 'login'),
     check: () => {
-      const fix = `log in as ${username} without su or sudo; if this PC does not run systemd, let its own init system run \`peer start\``;
-      return runTool(env, ['systemctl', '--user', 'show', '--property=Version'], fix);
+      const hint = `log in as ${username} without su or sudo; if this PC does not run systemd, let its own init system run \`peer start\``;
+      return runTool(env, ['systemctl', '--user', 'show', '--property=Version'], hint);
     },
     install: async (script) => {
-      await writeDefinition(file, unitText(script));
-      // Some systems allow this only to administrators. The peer then starts at login, and `startsAt` says so.
-      if (!(await lingers())) await outputOf(env, ['loginctl', 'enable-linger', username]);
+      await writeServiceDefinition(file, unitText(script));
+      // Ignore failure: some systems let only administrators enable lingering. The peer then starts at login, as
+      // `startsAt` reports.
+      if (!(await isLingerEnabled())) await tryRunTool(env, ['loginctl', 'enable-linger', username]);
       await systemctl('daemon-reload');
-      // By its path, because XDG_CONFIG_HOME may be set only in this shell.
+      // Enable the unit by path, because XDG_CONFIG_HOME may be set only in this shell.
       await systemctl('enable', file);
       await restart();
     },
@@ -58,7 +59,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=exec
-ExecStart=/bin/sh ${escaped(script)}
+ExecStart=/bin/sh ${quoteForSystemd(script)}
 Restart=on-failure
 RestartSec=30
 # An agent's tests that need too much memory end alone.
@@ -73,8 +74,8 @@ WantedBy=default.target
 `;
 
 /** Quotes a path, so that systemd reads it as one argument. */
-const escaped = (path: string): string =>
+const quoteForSystemd = (path: string): string =>
   `"${path.replaceAll(/[\\"]/g, '\\$&').replaceAll('%', '%%').replaceAll('$', '$$$$')}"`;
 
-export const scriptInUnit = (text: string): string | null =>
+export const parseUnitScript = (text: string): string | null =>
   /^ExecStart=\/bin\/sh "(.*)"$/m.exec(text)?.[1]?.replaceAll(/\\([\\"])|%(%)|\$(\$)/g, '$1$2$3') ?? null;

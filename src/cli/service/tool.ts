@@ -5,25 +5,31 @@ import { run } from '../../base/run.ts';
 import { writeAtomically } from '../../peer/home/files.ts';
 import type { Context } from '../context.ts';
 
-type Words = readonly [file: string, ...args: string[]];
+type Argv = readonly [file: string, ...args: string[]];
 
-/** What a command of a service manager prints, or null if it fails. */
-export async function outputOf(env: Context['env'], [file, ...args]: Words): Promise<string | null> {
+/** Runs a service manager command and returns its stdout, or null if it fails. */
+export async function tryRunTool(env: Context['env'], [file, ...args]: Argv): Promise<string | null> {
   const { failed, stdout } = await run(file, args, { env });
   return failed ? null : stdout;
 }
 
-/** @throws CliError with what the command said, and the fix. */
-export async function runTool(env: Context['env'], command: Words, fix: string): Promise<void> {
+/**
+ * Runs a service manager command.
+ * @throws CliError with the last line of stderr and `hint` if the command fails.
+ */
+export async function runTool(env: Context['env'], command: Argv, hint: string): Promise<void> {
   const [file, ...args] = command;
-  const { failed, stderr, reason: why } = await run(file, args, { env });
+  const { failed, stderr, reason: failureReason } = await run(file, args, { env });
   if (!failed) return;
-  const reason = stderr.trim().split('\n').at(-1) || why;
-  throw new CliError(ExitCodes.failed, `\`${command.join(' ')}\` fails (${reason}): ${fix}`);
+  const reason = stderr.trim().split('\n').at(-1) || failureReason;
+  throw new CliError(ExitCodes.failed, `\`${command.join(' ')}\` fails (${reason}): ${hint}`);
 }
 
-/** Writes a file for a service manager, with its folder. @throws CliError */
-export async function writeDefinition(file: string, text: string): Promise<void> {
+/**
+ * Writes a unit file or plist atomically, and creates its folder if needed.
+ * @throws CliError
+ */
+export async function writeServiceDefinition(file: string, text: string): Promise<void> {
   try {
     await mkdir(dirname(file), { recursive: true });
     await writeAtomically(file, text);

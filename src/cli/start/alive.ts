@@ -1,4 +1,4 @@
-/** Whether a process exists. A zombie does, until its parent takes note of its end. */
+/** Whether a process exists. A zombie counts as alive until its parent reaps it. */
 export function isAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0);

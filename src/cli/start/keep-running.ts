@@ -1,14 +1,14 @@
 import { CliError, messageOf } from '../../base/exit.ts';
-import { firstError } from '../../base/files/opened.ts';
-import { outlastFullDisk } from '../../daemon/program/full-disk.ts';
-import { startAfterCrash, startAgain } from '../../daemon/program/start-again.ts';
+import { unwrapSuppressedError } from '../../base/files/opened.ts';
+import { waitForDiskSpace } from '../../daemon/program/full-disk.ts';
+import { reExec, restartAfterCrash } from '../../daemon/program/start-again.ts';
 import { runPeer } from '../../daemon/run-peer.ts';
 import type { StartFlags } from '../../daemon/start-options.ts';
 import type { Context } from '../context.ts';
 
 /**
- * Runs a peer until it stops on purpose. After a fatal error, it hands over its work and starts again.
- * @throws if the peer cannot start, or must not go on.
+ * Runs a peer until it is stopped deliberately. After a fatal error, the peer hands over its work and restarts.
+ * @throws if the peer cannot start, or fails with a `CliError`.
  */
 export async function keepRunning(context: Context, flags: StartFlags): Promise<void> {
   let wasReady = false;
@@ -18,14 +18,14 @@ export async function keepRunning(context: Context, flags: StartFlags): Promise<
     process.on('uncaughtException', crash);
   };
   try {
-    const startsAgain = await runPeer(context, flags, { isAlone: false, onReady }).catch(async (error: unknown) => {
-      await outlastFullDisk(error, context);
+    const shouldRestart = await runPeer(context, flags, { isAlone: false, onReady }).catch(async (error: unknown) => {
+      await waitForDiskSpace(error, context);
       return true;
     });
-    if (startsAgain) startAgain();
+    if (shouldRestart) reExec();
   } catch (error) {
-    if (!wasReady || firstError(error) instanceof CliError) throw error;
-    context.err(`peer: ${messageOf(firstError(error))}`);
-    await startAfterCrash();
+    if (!wasReady || unwrapSuppressedError(error) instanceof CliError) throw error;
+    context.err(`peer: ${messageOf(unwrapSuppressedError(error))}`);
+    await restartAfterCrash();
   }
 }

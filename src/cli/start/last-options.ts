@@ -1,100 +1,121 @@
 import { Command } from 'commander';
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { StartFlags } from '../../daemon/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
-import { readIfIntact, writeAtomically } from '../../peer/home/files.ts';
+import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 
-/** An option as it was typed: its flag, and its value if it takes one. */
-export type Typed = readonly [flag: string] | readonly [flag: string, value: string];
+/** An option from the command line: its flag, and its value if it takes one. */
+export type RawOption = readonly [flag: string] | readonly [flag: string, value: string];
 
-/** Options of one start only. The name is in a file of its own, because the peer may have to change it. */
-const once = ['--name', '--log-format', '--check', '--background', '--defaults'];
+/**
+ * Options that are not saved for the next start. The name is stored in a separate file, because the peer may have to
+ * change it.
+ */
+const unsavedFlags = ['--name', '--log-format', '--check', '--background', '--defaults'];
 
-/** Collects the options of a command as they are typed. Repeated ones occur several times. */
-export function typedOptions(command: Command): readonly Typed[] {
-  const typed: Typed[] = [];
+/**
+ * Returns an array that fills with the command's options during parsing. A repeated option appears once per occurrence.
+ */
+export function collectRawOptions(command: Command): readonly RawOption[] {
+  const rawOptions: RawOption[] = [];
   for (const option of command.options) {
     const flag = option.long ?? '';
     command.on(`option:${option.name()}`, (value?: string | null) => {
-      typed.push(value == null ? [flag] : [flag, value]);
+      rawOptions.push(value == null ? [flag] : [flag, value]);
     });
   }
-  return typed;
+  return rawOptions;
 }
 
 /**
- * The flags for this start: those that are typed now, then those of the last start that neither a typed one nor
- * config.json replaces.
+ * Returns the flags for this start: the given options, plus the previous start's options that neither the command line
+ * nor config.json overrides.
  */
-export async function withLastOptions(home: Home, start: Command, typed: readonly Typed[]): Promise<StartFlags> {
-  const last = typed.some(([flag]) => flag === '--defaults') ? [] : await readLast(home, start);
+export async function withLastOptions(
+  home: Home,
+  startCommand: Command,
+  rawOptions: readonly RawOption[],
+): Promise<StartFlags> {
+  const savedOptions = rawOptions.some(([flag]) => flag === '--defaults')
+    ? []
+    : await readSavedOptions(home, startCommand);
   const { loadConfig } = await import('../../peer/home/config.ts');
-  // The checks of the start name all mistakes, also those in config.json.
-  const isReplaced = replacedBy(typed, last.length === 0 ? {} : await loadConfig(home).catch(() => ({})));
-  const again = last.filter(([flag]) => !isReplaced(flag));
-  const kept = [...again, ...typed.filter(([flag]) => !once.includes(flag))];
+  // Ignore an invalid config.json here: the startup checks report it together with all other problems.
+  const isOverridden = createOverrideCheck(
+    rawOptions,
+    savedOptions.length === 0 ? {} : await loadConfig(home).catch(() => ({})),
+  );
+  const reusedOptions = savedOptions.filter(([flag]) => !isOverridden(flag));
+  const optionsToSave = [...reusedOptions, ...rawOptions.filter(([flag]) => !unsavedFlags.includes(flag))];
   return {
-    ...parsed(start, [...again, ...typed]),
+    ...parseOptions(startCommand, [...reusedOptions, ...rawOptions]),
     last: {
-      again: again.map(([flag, value]) => (value === undefined ? flag : `${flag} ${shown(value)}`)).join(' '),
-      keep: () => writeAtomically(home.lastOptions, `${JSON.stringify(kept, null, 2)}\n`),
+      reusedText: reusedOptions
+        .map(([flag, value]) => (value === undefined ? flag : `${flag} ${quoteIfNeeded(value)}`))
+        .join(' '),
+      save: () => writeAtomically(home.lastOptions, `${JSON.stringify(optionsToSave, null, 2)}\n`),
     },
   };
 }
 
-const shown = (value: string): string => (/^[\w./:,@%+-]+$/.test(value) ? value : quoted(value));
+const quoteIfNeeded = (value: string): string => (/^[\w./:,@%+-]+$/.test(value) ? value : shellQuote(value));
 
-/** An older program may have kept options that this one does not know, and the other way round. They are left out. */
-async function readLast({ lastOptions }: Home, start: Command): Promise<readonly Typed[]> {
-  const read = parseJson((await readIfIntact(lastOptions)) ?? '[]');
-  return (Array.isArray(read) ? read : []).filter((one): one is Typed => isTyped(one) && isValid(start, one));
+/**
+ * Reads the previous start's options. Skips options that this version rejects, since another version may have saved
+ * them.
+ */
+async function readSavedOptions({ lastOptions }: Home, startCommand: Command): Promise<readonly RawOption[]> {
+  const json = parseJson((await tryReadFile(lastOptions)) ?? '[]');
+  return (Array.isArray(json) ? json : []).filter(
+    (entry): entry is RawOption => isRawOption(entry) && isValid(startCommand, entry),
+  );
 }
 
-const isTyped = (one: unknown): boolean =>
-  Array.isArray(one) && (one.length === 1 || one.length === 2) && one.every((word) => typeof word === 'string');
+const isRawOption = (value: unknown): boolean =>
+  Array.isArray(value) && (value.length === 1 || value.length === 2) && value.every((word) => typeof word === 'string');
 
-function isValid(start: Command, one: Typed): boolean {
+function isValid(startCommand: Command, option: RawOption): boolean {
   try {
-    parsed(start, [one]);
+    parseOptions(startCommand, [option]);
     return true;
   } catch {
     return false;
   }
 }
 
-/** `--flag=value`, because a value may begin with a dash. */
-const parsed = (start: Command, options: readonly Typed[]): StartFlags =>
-  start.options
-    .reduce((command, option) => command.addOption(option), new Command().exitOverride().configureOutput(silent))
+/** Parses options into flags. Uses the `--flag=value` form, because a value may begin with a dash. */
+const parseOptions = (startCommand: Command, options: readonly RawOption[]): StartFlags =>
+  startCommand.options
+    .reduce((command, option) => command.addOption(option), new Command().exitOverride().configureOutput(silentOutput))
     .parse(
       options.map((words) => words.join('=')),
       { from: 'user' },
     )
     .opts<StartFlags>();
 
-const silent = { writeErr: () => {}, writeOut: () => {} };
+const silentOutput = { writeErr: () => {}, writeOut: () => {} };
 
-/** Each of these belongs to the other: to name an agent or its command replaces both. */
-const agent: readonly string[] = ['--executor', '--command'];
+/** These flags form a group: passing either one overrides the saved values of both. */
+const agentFlags: readonly string[] = ['--executor', '--command'];
 
-/** The settings of config.json that say the same as a flag, if they are not called like it. */
-const settings: Readonly<Record<string, readonly (keyof Config)[]>> = {
+/** The config.json settings that override a flag, for flags whose setting has a different name. */
+const settingsByFlag: Readonly<Record<string, readonly (keyof Config)[]>> = {
   '--executor': ['executor', 'executors', 'command'],
   '--command': ['executor', 'executors', 'command'],
   '--peer': ['peers'],
   '--no-notify': ['notify', 'desktopNotifications'],
 };
 
-function replacedBy(typed: readonly Typed[], config: Config): (flag: string) => boolean {
-  const given = new Set(typed.map(([flag]) => flag));
-  const set: readonly string[] = Object.keys(config);
+function createOverrideCheck(rawOptions: readonly RawOption[], config: Config): (flag: string) => boolean {
+  const givenFlags = new Set(rawOptions.map(([flag]) => flag));
+  const configuredSettings: readonly string[] = Object.keys(config);
   return (flag) =>
-    (agent.includes(flag) ? agent.some((one) => given.has(one)) : given.has(flag)) ||
-    (settings[flag] ?? [settingOf(flag)]).some((name) => set.includes(name));
+    (agentFlags.includes(flag) ? agentFlags.some((agentFlag) => givenFlags.has(agentFlag)) : givenFlags.has(flag)) ||
+    (settingsByFlag[flag] ?? [toSettingName(flag)]).some((name) => configuredSettings.includes(name));
 }
 
 /** `--daily-budget-usd` → `dailyBudgetUsd`, `--no-mdns` → `mdns` */
-const settingOf = (flag: string): string =>
+const toSettingName = (flag: string): string =>
   flag.replace(/^--(?:no-)?/, '').replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());

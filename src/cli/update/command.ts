@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { counted, printable } from '../../base/console-text.ts';
+import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
 
@@ -9,7 +9,7 @@ interface Flags {
   readonly json?: boolean;
 }
 
-export function addUpdate(program: Command, context: Context): void {
+export function addUpdateCommand(program: Command, context: Context): void {
   program
     .command('update')
     .description('change this program to another version; a running peer hands over its work and starts again')
@@ -30,26 +30,26 @@ ends, crashes or hangs on its first day, the peer goes back to the one before. A
 version that you install with npm later replaces both.`,
     )
     .action(async (source: string, { all, yes, json }: Flags) => {
-      const { addFrom, useHere } = await import('./here.ts');
+      const { installPackage, activateVersion } = await import('./here.ts');
       if (all === true) {
-        const { confirm, countPcs, textOf, updateAll } = await import('./everywhere.ts');
-        const pcs = counted(await countPcs(context), 'PC');
-        const added = await addFrom(context, source, async (found) => {
+        const { confirm, countPcs, formatRolloutResult, updateAll } = await import('./everywhere.ts');
+        const pcCountText = pluralize(await countPcs(context), 'PC');
+        const added = await installPackage(context, source, async (packageInfo) => {
           if (yes === true) return;
-          if (found === null) return confirm(context, 'packing this folder runs its scripts on this PC: go on?');
-          context.err(`version ${printable(found.version)}, SHA-256 ${found.hash}`);
-          await confirm(context, `run it on ${pcs} of the mesh?`);
+          if (packageInfo === null) return confirm(context, 'packing this folder runs its scripts on this PC: go on?');
+          context.err(`version ${sanitizeLine(packageInfo.version)}, SHA-256 ${packageInfo.hash}`);
+          await confirm(context, `run it on ${pcCountText} of the mesh?`);
         });
         const result = await updateAll(context, added);
-        return print<'update --all'>(context, json, { ...added, ...result }, textOf(result, added));
+        return print<'update --all'>(context, json, { ...added, ...result }, formatRolloutResult(result, added));
       }
-      const added = await addFrom(context, source, async () => {});
-      const result = await useHere(context, added);
-      print<'update'>(context, json, { ...added, result }, texts[result](added.version));
+      const added = await installPackage(context, source, async () => {});
+      const result = await activateVersion(context, added);
+      print<'update'>(context, json, { ...added, result }, resultMessages[result](added.version));
     });
 }
 
-const texts = {
+const resultMessages = {
   current: (version: string) => `this PC has version ${version} already`,
   updated: (version: string) => `updated: the peer runs version ${version}`,
   'at-next-start': (version: string) => `version ${version} is ready: the next \`peer start\` uses it`,

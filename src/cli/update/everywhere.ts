@@ -1,92 +1,110 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { counted, nameText } from '../../base/console-text.ts';
+import { pluralize, sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { Program } from '../../daemon/program/package.ts';
 import { type RolloutJson, rolloutSchema, updatePath } from '../../daemon/program/routes.ts';
 import { ControlError } from '../../peer/control/client.ts';
 import { type Context, clientOf } from '../context.ts';
 
-const usualTiming = {
+const defaultFollowTiming = {
   everyMs: 1_000,
-  /** The command ends if no PC changes its state for this long. One change takes up to 100 s. */
+  /** Give up if no PC changes state for this long. Updating one PC takes up to 100 s. */
   stalledMs: 180_000,
-  /** After the peer of this PC has started again, the others need a moment to connect. */
+  /** Time for the other peers to reconnect after the local peer restarts. */
   reconnectMs: 20_000,
 };
 
-type Pc = RolloutJson['pcs'][number];
+type RolloutPc = RolloutJson['pcs'][number];
 
-/** Asks a person about what `--all` is going to do. @throws CliError unless the answer is yes. */
+/**
+ * Asks the user to confirm an `--all` update.
+ * @throws CliError unless the answer is yes.
+ */
 export async function confirm({ ask }: Context, question: string): Promise<void> {
   if (ask === null) throw usageError('to confirm this package for all PCs without a terminal, add --yes');
   if (!/^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim())) throw usageError('nothing was changed');
 }
 
-/** How many PCs the mesh has. @throws CliError if the peer here cannot update them. */
+/**
+ * Returns the number of PCs in the mesh, including offline ones.
+ * @throws CliError if the local peer cannot roll out updates.
+ */
 export async function countPcs(context: Context): Promise<number> {
   try {
-    const { pcs, off } = await clientOf(context).ask(updatePath, rolloutSchema);
+    const { pcs, off } = await clientOf(context).requestJson(updatePath, rolloutSchema);
     return pcs.length + off.length;
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
-    const why = 'the peer here has an older version, or "takeUpdates": false in config.json';
-    throw usageError(`${why}: run this on another PC, or \`peer update\` without --all`);
+    const reason = 'the peer here has an older version, or "takeUpdates": false in config.json';
+    throw usageError(`${reason}: run this on another PC, or \`peer update\` without --all`);
   }
 }
 
 /**
- * Lets all PCs of the mesh change to this program, one after the other, and waits for those that are on.
- * @throws CliError with the state of each PC, if one has failed or the rollout stalls.
+ * Rolls out `program` to all PCs of the mesh, one at a time, and waits for the online PCs.
+ * @throws CliError if a PC fails or the rollout stalls, after printing the state of each PC.
  */
 export async function updateAll(context: Context, program: Program): Promise<RolloutJson> {
   const client = clientOf(context);
-  const first = await client.ask(updatePath, rolloutSchema, { method: 'POST', body: program });
-  // The peer of this PC does not answer while it changes its program.
-  const after = await follow(first, () => client.ask(updatePath, rolloutSchema).catch(() => null), context.err);
-  const failed = after.pcs.filter(({ state }) => state === 'failed').map(({ name }) => nameText(name));
-  if (failed.length === 0 && !after.pcs.some(isPending)) return after;
-  const why =
-    failed.length > 0
-      ? `version ${program.version} does not run on ${failed.join(', ')}`
-      : `no PC has got further for ${usualTiming.stalledMs / 60_000} minutes`;
-  context.err(statesText(after));
-  const fix = 'the log there says why; PCs that have changed keep the new version';
-  throw new CliError(ExitCodes.failed, `\`peer update --all\` stopped, because ${why}: ${fix}`);
+  const initialState = await client.requestJson(updatePath, rolloutSchema, { method: 'POST', body: program });
+  // Ignore poll errors: the local peer does not answer while it restarts into the new version.
+  const finalState = await followRollout(
+    initialState,
+    () => client.requestJson(updatePath, rolloutSchema).catch(() => null),
+    context.err,
+  );
+  const failedNames = finalState.pcs.filter(({ state }) => state === 'failed').map(({ name }) => sanitizeName(name));
+  if (failedNames.length === 0 && !finalState.pcs.some(isPending)) return finalState;
+  const reason =
+    failedNames.length > 0
+      ? `version ${program.version} does not run on ${failedNames.join(', ')}`
+      : `no PC has got further for ${defaultFollowTiming.stalledMs / 60_000} minutes`;
+  context.err(formatPcStates(finalState));
+  const hint = 'the log there says why; PCs that have changed keep the new version';
+  throw new CliError(ExitCodes.failed, `\`peer update --all\` stopped, because ${reason}: ${hint}`);
 }
 
-const isPending = ({ state }: Pc): boolean => state === 'waiting' || state === 'updating';
+const isPending = ({ state }: RolloutPc): boolean => state === 'waiting' || state === 'updating';
 
-/** Tells each change, until all PCs that are on are done, one has failed, or nothing changes any more. */
-export async function follow(
-  first: RolloutJson,
+/**
+ * Polls the rollout and reports each state change. Returns when all online PCs are done, a PC fails, or the rollout
+ * stalls.
+ */
+export async function followRollout(
+  initialState: RolloutJson,
   poll: () => Promise<RolloutJson | null>,
-  tell: (text: string) => void,
-  { everyMs, stalledMs, reconnectMs } = usualTiming,
+  report: (text: string) => void,
+  { everyMs, stalledMs, reconnectMs } = defaultFollowTiming,
 ): Promise<RolloutJson> {
-  const seen = new Map<string, Pc>();
-  let [last, changedAt] = [first, performance.now()];
+  const lastSeenByPeer = new Map<string, RolloutPc>();
+  let [rollout, changedAt] = [initialState, performance.now()];
   for (; ; await delay(everyMs)) {
-    last = (await poll()) ?? last;
-    for (const pc of last.pcs.filter(({ peer, state }) => seen.get(peer)?.state !== state)) {
-      if (pc.state !== null && pc.state !== 'waiting') tell(`${nameText(pc.name)}: ${pc.state}`);
-      // A PC that comes and goes must not keep the command waiting.
-      if (!seen.has(pc.peer) || pc.state !== 'waiting') changedAt = performance.now();
-      seen.set(pc.peer, pc);
+    rollout = (await poll()) ?? rollout;
+    for (const pc of rollout.pcs.filter(({ peer, state }) => lastSeenByPeer.get(peer)?.state !== state)) {
+      if (pc.state !== null && pc.state !== 'waiting') report(`${sanitizeName(pc.name)}: ${pc.state}`);
+      // A PC that keeps reconnecting must not reset the stall timer.
+      if (!lastSeenByPeer.has(pc.peer) || pc.state !== 'waiting') changedAt = performance.now();
+      lastSeenByPeer.set(pc.peer, pc);
     }
-    const limitMs = last.pcs.some(isPending) ? stalledMs : [...seen.values()].some(isPending) ? reconnectMs : 0;
-    if (performance.now() - changedAt >= limitMs || last.pcs.some(({ state }) => state === 'failed')) return last;
+    const timeoutMs = rollout.pcs.some(isPending)
+      ? stalledMs
+      : [...lastSeenByPeer.values()].some(isPending)
+        ? reconnectMs
+        : 0;
+    if (performance.now() - changedAt >= timeoutMs || rollout.pcs.some(({ state }) => state === 'failed'))
+      return rollout;
   }
 }
 
-const statesText = ({ pcs, off }: RolloutJson): string =>
+const formatPcStates = ({ pcs, off }: RolloutJson): string =>
   [
     ...pcs.map(
-      ({ name, state }) => `  ${nameText(name)}: ${state ?? 'takes no updates from other PCs; update it there'}`,
+      ({ name, state }) => `  ${sanitizeName(name)}: ${state ?? 'takes no updates from other PCs; update it there'}`,
     ),
-    ...off.map((name) => `  ${nameText(name)}: off; it gets the order when it is back`),
+    ...off.map((name) => `  ${sanitizeName(name)}: off; it gets the order when it is back`),
   ].join('\n');
 
-export function textOf(result: RolloutJson, { version }: Program): string {
+export function formatRolloutResult(result: RolloutJson, { version }: Program): string {
   const updated = result.pcs.filter(({ state }) => state === 'updated');
-  return `${counted(updated.length, 'PC')} updated to version ${version}\n${statesText(result)}`;
+  return `${pluralize(updated.length, 'PC')} updated to version ${version}\n${formatPcStates(result)}`;
 }

@@ -1,59 +1,62 @@
 import type { Command } from 'commander';
-import { printable } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { taskHere } from '../github/task-here.ts';
-import type { Printed } from '../output/printed.ts';
+import { resolveTaskArgument } from '../github/task-here.ts';
+import type { JsonOutput } from '../output/printed.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
-import { taskArgument, taskHandle } from '../values.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
 import type { CheckoutFlags } from './checkout.ts';
 
-export function addDiff(program: Command, context: Context): void {
+export function addDiffCommand(program: Command, context: Context): void {
   program
     .command('diff')
     .description('show what an agent has changed, while it works and afterwards')
-    .argument('<id>', taskArgument, taskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskHandle)
     .option('--stat', 'only the files, and how much of each has changed')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer diff 7\n  peer diff 3f9a --stat')
     .action(async (id: string, { stat = false, json = false }: { stat?: boolean; json?: boolean }) => {
-      const isShown = context.isTerminal && !json;
-      const { task, work, note, text, hasColours } = await fetchDiff(context, id, stat, isShown);
+      const isInteractive = context.isTerminal && !json;
+      const { task, work, note, text, hasColours } = await fetchDiff(context, id, stat, isInteractive);
       if (json) {
         const { base, commit, at } = work;
-        return context.out(JSON.stringify({ id: task.id, base, commit, at, diff: text } satisfies Printed['diff']));
+        return context.out(JSON.stringify({ id: task.id, base, commit, at, diff: text } satisfies JsonOutput['diff']));
       }
       const heading = `${taskName(task)}: ${note}${text === '' ? '; no file has changed' : ''}`;
-      if (isShown) {
-        const { page } = await import('./pager.ts');
-        return page(
+      if (isInteractive) {
+        const { showInPager } = await import('./pager.ts');
+        return showInPager(
           context,
-          `${heading}\n\n${hasColours ? text : text.split('\n').map(printable).join('\n')}`.trimEnd(),
+          `${heading}\n\n${hasColours ? text : text.split('\n').map(sanitizeLine).join('\n')}`.trimEnd(),
         );
       }
-      // Standard output is only the patch, for `git apply`.
+      // Print the heading to stderr, so stdout contains only the patch and can be piped to `git apply`.
       context.err(heading);
       if (text !== '') context.out(text);
     });
 }
 
-/** The connection ends before the pager starts. */
-async function fetchDiff(context: Context, id: string, stat: boolean, isShown: boolean) {
+/** Fetches the diff in a separate function, so the mesh connection closes before the pager starts. */
+async function fetchDiff(context: Context, id: string, stat: boolean, isInteractive: boolean) {
   await using connection = await connectToMesh(context, { needsTasks: true });
   const { client } = connection;
-  const task = await client.task(await taskHere(context, client, id));
-  const { diffOf } = await import('./diff.ts');
+  const task = await client.task(await resolveTaskArgument(context, client, id));
+  const { computeDiff } = await import('./diff.ts');
   const { env, columns } = context;
-  const style = { stat, columns, colours: isShown && !env.NO_COLOR && env.TERM !== 'dumb' };
-  return { task, ...(await withProgress(context, 'fetching the saved work', diffOf(context, client, task, style))) };
+  const style = { stat, columns, colours: isInteractive && !env.NO_COLOR && env.TERM !== 'dumb' };
+  return {
+    task,
+    ...(await withProgress(context, 'fetching the saved work', computeDiff(context, client, task, style))),
+  };
 }
 
-export function addCheckout(program: Command, context: Context): void {
+export function addCheckoutCommand(program: Command, context: Context): void {
   program
     .command('checkout')
     .description("make a task's work a branch of this clone, and switch to it")
-    .argument('<id>', taskArgument, taskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskHandle)
     .option('--take', 'the agent saves its work and stops, and the mesh leaves the task to you')
     .option('--json', 'as JSON')
     .addHelpText(
@@ -69,7 +72,7 @@ Examples:
     .action(async (id: string, flags: CheckoutFlags) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const { client } = connection;
-      const task = await client.task(await taskHere(context, client, id));
+      const task = await client.task(await resolveTaskArgument(context, client, id));
       const { checkout } = await import('./checkout.ts');
       await checkout(context, connection, task, flags);
     });

@@ -4,8 +4,8 @@ import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Context } from '../context.ts';
 
-/** Shows a text in the pager that the person's git uses. */
-export async function page(context: Context, text: string): Promise<void> {
+/** Shows text in the user's git pager. Prints it directly if there is no pager. */
+export async function showInPager(context: Context, text: string): Promise<void> {
   const { env, cwd } = context;
   const pager = (await run('git', ['var', 'GIT_PAGER'], { cwd, env })).stdout;
   if (pager === '' || pager === 'cat') return context.out(text);
@@ -15,12 +15,12 @@ export async function page(context: Context, text: string): Promise<void> {
     env: { LESS: 'FRX', LV: '-c', ...env },
     stdio: ['pipe', 'inherit', 'inherit'],
   });
-  // The person may quit before the end.
-  child.stdin.on('error', () => {}).end(`${secrets.hide(text)}\n`);
-  // Ctrl-C is for the pager, which still owns the terminal.
+  // Ignore EPIPE: the user may quit the pager before it has read everything.
+  child.stdin.on('error', () => {}).end(`${secrets.redact(text)}\n`);
+  // Leave Ctrl-C to the pager, which still owns the terminal.
   const ignore = (): void => {};
   process.on('SIGINT', ignore);
   const [code] = await once(child, 'close').finally(() => process.off('SIGINT', ignore));
-  const isMissing = code === 127;
-  if (isMissing) context.out(text);
+  const isPagerMissing = code === 127;
+  if (isPagerMissing) context.out(text);
 }

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
-import type { Printed } from '../output/printed.ts';
+import type { JsonOutput } from '../output/printed.ts';
 
-export function addSkill(program: Command, context: Context): void {
+export function addSkillCommand(program: Command, context: Context): void {
   program
     .command('skill')
     .description('print a skill with which your own agent hands work to the mesh')
@@ -17,11 +17,11 @@ Example:
   peer skill > ~/.claude/skills/issue-mesh/SKILL.md`,
     )
     .action(({ json }: { readonly json?: boolean }) =>
-      context.out(json === true ? JSON.stringify({ skill } satisfies Printed['skill']) : skill),
+      context.out(json === true ? JSON.stringify({ skill } satisfies JsonOutput['skill']) : skill),
     );
 }
 
-/** A test runs its commands. `~` stands for a backtick. */
+/** The SKILL.md that `peer skill` prints. A test runs the commands in it. `~` stands for a backtick. */
 const skill = `---
 name: issue-mesh
 description: Hands coding work to the user's other PCs with the peer command, and fetches the results. Use it when the user wants work to go on in the background or while this PC is off, wants a large job done in parallel, or asks about such a task.

@@ -1,7 +1,7 @@
-/** What a check found. A warning may be intended. */
+/** The result of a startup check. A warning may describe a deliberate setup. */
 export interface Finding {
   readonly state: 'good' | 'warning' | 'bad';
-  /** What was found, and how to fix it. */
+  /** Describes the result and how to fix it. */
   readonly detail: string;
 }
 
@@ -9,6 +9,6 @@ export interface Check extends Finding {
   readonly name: string;
 }
 
-export const good = (detail: string): Finding => ({ state: 'good', detail });
-export const warning = (detail: string): Finding => ({ state: 'warning', detail });
-export const bad = (detail: string): Finding => ({ state: 'bad', detail });
+export const goodFinding = (detail: string): Finding => ({ state: 'good', detail });
+export const warningFinding = (detail: string): Finding => ({ state: 'warning', detail });
+export const badFinding = (detail: string): Finding => ({ state: 'bad', detail });

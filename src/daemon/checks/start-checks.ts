@@ -3,162 +3,166 @@ import {
   type ChosenAgents,
   chooseAgents,
   chooseReviewer,
-  executorText,
-  type NoneChosen,
+  type ExecutorChoiceFailure,
+  formatExecutor,
   type Reviewer,
 } from '../../agents/executors/choose.ts';
 import { PriceList } from '../../agents/executors/gate/prices.ts';
-import { doubtsIn, readCatalogue, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
-import { readPersonal } from '../../agents/specialists/personal.ts';
-import { problemText } from '../../agents/specialists/specialist.ts';
-import { clipped, nameText, printable } from '../../base/console-text.ts';
+import { readCatalogue, type SpecialistCatalogue, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
+import { readPersonalConfig } from '../../agents/specialists/personal.ts';
+import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
+import { clipText, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { givenToken } from '../../peer/control/http/token.ts';
+import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
 import { toMultiaddr } from '../../peer/home/address.ts';
-import { type Config, settingPlace } from '../../peer/home/config.ts';
+import { type Config, locateSetting } from '../../peer/home/config.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { readIdentity } from '../../peer/home/identity.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
-import { keptName } from '../../peer/home/name.ts';
+import { readSavedName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
-import { problemText as problemLine } from '../../peer/problems.ts';
+import { formatProblem as problemLine } from '../../peer/problems.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
-import { noSandboxes, type Sandboxes } from '../../sandbox/sandbox.ts';
-import { sharing } from '../../sandbox/sharing.ts';
-import { commandTrouble } from '../command-program.ts';
-import { configFor } from '../config.ts';
+import { noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
+import { withSharedAccess } from '../../sandbox/sharing.ts';
+import { findCommandProblem } from '../command-program.ts';
+import { loadNormalizedConfig } from '../config.ts';
 import type { Offer } from '../offer.ts';
-import { missingSpecialistNote } from '../specialists.ts';
-import { type StartFlags, type StartOptions, startOptions } from '../start-options.ts';
+import { missingSpecialistWarning } from '../specialists.ts';
+import { resolveStartOptions, type StartFlags, type StartOptions } from '../start-options.ts';
 import { webhookSecret } from '../watching/webhooks.ts';
-import { bad, type Check, type Finding, good, warning } from './finding.ts';
-import { noAgents } from './lost-sandbox.ts';
+import { badFinding, type Check, type Finding, goodFinding, warningFinding } from './finding.ts';
+import { noAgentsWithoutSandbox } from './lost-sandbox.ts';
 
 export interface StartReport {
   readonly checks: readonly Check[];
-  /** What the peer starts with; null if something is bad. */
+  /** The resolved options and agents to start with. Null if a check failed. */
   readonly ready: { readonly options: StartOptions; readonly offer: Offer } | null;
 }
 
-interface Start {
+interface CheckContext {
   readonly context: Pick<ProcessContext, 'env' | 'cwd'>;
   readonly home: Home;
   readonly flags: StartFlags;
-  /** For `peer run`: no other PC could take the work. */
+  /** True for `peer run`, where no other PC could take the work. */
   readonly isAlone: boolean;
   readonly log: Log;
 }
 
-/** With the options that apply. */
-interface Planned extends Start {
+/** The check context plus the resolved configuration. */
+interface ResolvedContext extends CheckContext {
   readonly config: Config;
   readonly options: StartOptions;
   readonly prices: PriceList;
 }
 
-/** A check may also find something that the peer then works with. */
-type Found<T> = readonly [findings: readonly Finding[], value: T];
+/** A check's findings, plus a value that the peer uses if it starts. */
+type CheckResult<T> = readonly [findings: readonly Finding[], value: T];
 
-/** Runs one check, and returns what it has found to work with. Null if it has failed. */
-type Run = <T>(name: string, check: () => Promise<Found<T>>) => Promise<T | null>;
+/** Runs one check, records its findings and returns its value. Returns null if the check throws. */
+type RunCheck = <T>(name: string, check: () => Promise<CheckResult<T>>) => Promise<T | null>;
 
 /**
- * Checks everything that a peer needs to start, and changes nothing. `peer doctor`, `peer start --check` and `peer start`
- * all ask here, so they agree.
+ * Checks everything that a peer needs to start, without side effects. `peer doctor`, `peer start --check` and `peer
+ * start` share this function, so their results agree.
  */
-export async function checkStart(start: Start): Promise<StartReport> {
+export async function checkStart(input: CheckContext): Promise<StartReport> {
   const checks: Check[] = [];
-  const run: Run = async (name, check) => {
-    const [findings, value] = await check().catch(asFinding);
+  const runCheck: RunCheck = async (name, check) => {
+    const [findings, value] = await check().catch(errorToResult);
     checks.push(...findings.map((finding) => ({ name, ...finding })));
     return value;
   };
-  const plan = await planFor(start, run);
-  const offer = plan && (await offerOf(plan, run));
-  if (plan === null) {
-    const reason = warning(`see ${checks.find(({ state }) => state === 'bad')?.name}`);
-    const rest = ['executor', 'sandbox'].filter((name) => checks.every((one) => one.name !== name));
-    checks.push(...rest.map((name) => ({ name, ...reason })));
+  const resolved = await resolveOptions(input, runCheck);
+  const offer = resolved && (await checkOffer(resolved, runCheck));
+  if (resolved === null) {
+    const skippedFinding = warningFinding(`see ${checks.find(({ state }) => state === 'bad')?.name}`);
+    const skippedChecks = ['executor', 'sandbox'].filter((name) => checks.every((check) => check.name !== name));
+    checks.push(...skippedChecks.map((name) => ({ name, ...skippedFinding })));
   }
-  // A person wants to know of all mistakes at once, so these do not wait for correct options.
-  const catalogue = await run('specialists', () => specialists(start, plan?.options.specialties ?? []));
-  await run('identity', () => identity(start));
-  await run('mesh', () => mesh(start));
-  await run('GitHub', () => servers(start));
-  if (plan !== null) await run('secrets', () => access(plan));
-  const isFine = checks.every(({ state }) => state !== 'bad');
-  if (!isFine || plan === null || offer === null || catalogue === null) return { checks, ready: null };
-  return { checks, ready: { options: plan.options, offer: { ...offer, catalogue } } };
+  // Run these checks even if the options are invalid, so the user sees all problems at once.
+  const catalogue = await runCheck('specialists', () => checkSpecialists(input, resolved?.options.specialties ?? []));
+  await runCheck('identity', () => checkIdentity(input));
+  await runCheck('mesh', () => checkMesh(input));
+  await runCheck('GitHub', () => checkGitHubUrls(input));
+  if (resolved !== null) await runCheck('secrets', () => checkPortSecrets(resolved));
+  const hasPassed = checks.every(({ state }) => state !== 'bad');
+  if (!hasPassed || resolved === null || offer === null || catalogue === null) return { checks, ready: null };
+  return { checks, ready: { options: resolved.options, offer: { ...offer, catalogue } } };
 }
 
-async function planFor(start: Start, run: Run): Promise<Planned | null> {
-  const config = await run('config.json', () => settings(start));
-  const options = config && (await run('executor', () => optionsOf(start, config)));
+async function resolveOptions(input: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {
+  const config = await runCheck('config.json', () => checkConfig(input));
+  const options = config && (await runCheck('executor', () => checkOptions(input, config)));
   if (config === null || options === null) return null;
   const prices = new PriceList(options.modelPrices, (model) =>
-    start.log('warn', 'unknown-price', {
+    input.log('warn', 'unknown-price', {
       reason: `the cost of ${model} is a guess: name its price as "modelPrices" in config.json`,
     }),
   );
-  return { ...start, config, options, prices };
+  return { ...input, config, options, prices };
 }
 
-async function offerOf(plan: Planned, run: Run): Promise<Omit<Offer, 'catalogue'> | null> {
-  await run('addresses', () => addresses(plan));
-  const chosen = await run('executor', () => agents(plan));
-  const reviewing = await run('review', () => reviewer(plan));
-  const confinement = await run('sandbox', () => sandbox(plan));
+async function checkOffer(resolved: ResolvedContext, runCheck: RunCheck): Promise<Omit<Offer, 'catalogue'> | null> {
+  await runCheck('addresses', () => checkAddresses(resolved));
+  const chosen = await runCheck('executor', () => checkAgents(resolved));
+  const reviewing = await runCheck('review', () => checkReviewer(resolved));
+  const confinement = await runCheck('sandbox', () => checkSandbox(resolved));
   if (chosen === null || confinement === null) return null;
-  if (confinement.problems.length > 0) return { chosen: noAgents, reviewing: null, ...confinement };
+  if (confinement.problems.length > 0) return { chosen: noAgentsWithoutSandbox, reviewing: null, ...confinement };
   return { chosen, reviewing, ...confinement };
 }
 
-/** These errors say what to do. Any other one is a fault of the program. */
-function asFinding(error: unknown): Found<null> {
-  if (error instanceof HomeError) return [error.mistakes.map(bad), null];
-  if (error instanceof CliError) return [[bad(error.message)], null];
+/** Converts user-facing errors into findings. Rethrows any other error, because it is a bug. */
+function errorToResult(error: unknown): CheckResult<null> {
+  if (error instanceof HomeError) return [error.problems.map(badFinding), null];
+  if (error instanceof CliError) return [[badFinding(error.message)], null];
   throw error;
 }
 
-async function settings({ context, home }: Start): Promise<Found<Config>> {
-  const ignored: Finding[] = [];
-  const config = await configFor(context.env, home, (reason) => void ignored.push(warning(reason)));
+async function checkConfig({ context, home }: CheckContext): Promise<CheckResult<Config>> {
+  const warnings: Finding[] = [];
+  const config = await loadNormalizedConfig(context.env, home, (reason) => void warnings.push(warningFinding(reason)));
   const names = Object.keys(config);
-  const { missing } = await readPersonal(config.personal ?? [], context.env, '');
+  const { missing } = await readPersonalConfig(config.personal ?? [], context.env, '');
   if (missing.length > 0)
-    ignored.push(
-      warning(`"personal" names ${missing.join(', ')}, but your set-up of Claude Code and Codex has no such thing`),
+    warnings.push(
+      warningFinding(
+        `"personal" names ${missing.join(', ')}, but your set-up of Claude Code and Codex has no such thing`,
+      ),
     );
-  return [ignored.length > 0 ? ignored : [good(names.join(', ') || 'empty: the defaults apply')], config];
+  return [warnings.length > 0 ? warnings : [goodFinding(names.join(', ') || 'empty: the defaults apply')], config];
 }
 
-const optionsOf = async ({ home, flags }: Start, config: Config): Promise<Found<StartOptions>> => [
+const checkOptions = async ({ home, flags }: CheckContext, config: Config): Promise<CheckResult<StartOptions>> => [
   [],
-  startOptions(flags, config, await keptName(home)),
+  resolveStartOptions(flags, config, await readSavedName(home)),
 ];
 
-/** The command line and config.json cannot check them when they are read: that needs libp2p. */
-async function addresses({ home, flags, config }: Planned): Promise<Found<null>> {
+/** Validates network addresses. This needs libp2p, so it cannot happen while the flags and config.json are parsed. */
+async function checkAddresses({ home, flags, config }: ResolvedContext): Promise<CheckResult<null>> {
   const findings: Finding[] = [];
-  const isWrong = (address: string): boolean => !isDialable(toMultiaddr(address));
-  const refuse = (where: string, wrong: string): void =>
+  const isInvalid = (address: string): boolean => !isDialable(toMultiaddr(address));
+  const reportInvalid = (location: string, invalidAddress: string): void =>
     void findings.push(
-      bad(`${where} '${clipped(printable(wrong), 60)}' is not valid: expected an address such as 192.168.1.10:4001`),
+      badFinding(
+        `${location} '${clipText(sanitizeLine(invalidAddress), 60)}' is not valid: expected an address such as 192.168.1.10:4001`,
+      ),
     );
   for (const flag of ['listen', 'peer'] as const)
-    for (const wrong of (flags[flag] ?? []).filter(isWrong)) refuse(`--${flag}`, wrong);
+    for (const invalidAddress of (flags[flag] ?? []).filter(isInvalid)) reportInvalid(`--${flag}`, invalidAddress);
   for (const name of ['listen', 'peers'] as const) {
     for (const [index, address] of (config[name] ?? []).entries())
-      if (isWrong(address)) refuse(`${await settingPlace(home, [name, index])}: "${name}":`, address);
+      if (isInvalid(address)) reportInvalid(`${await locateSetting(home, [name, index])}: "${name}":`, address);
   }
   return [findings, null];
 }
 
-async function agents(plan: Planned): Promise<Found<ChosenAgents | NoneChosen>> {
-  const { context, home, flags, config, options, prices, isAlone } = plan;
+async function checkAgents(resolved: ResolvedContext): Promise<CheckResult<ChosenAgents | ExecutorChoiceFailure>> {
+  const { context, home, flags, config, options, prices, isAlone } = resolved;
   const { env } = context;
   const startedBy = isAlone ? 'peer run' : 'peer start';
   const chosen = await chooseAgents(options.executors, {
@@ -170,95 +174,110 @@ async function agents(plan: Planned): Promise<Found<ChosenAgents | NoneChosen>> 
   });
   if ('reason' in chosen && chosen.isRefusal) {
     const setting = config.executors === undefined ? 'executor' : 'executors';
-    const isFlag = flags.executor !== undefined;
-    const fix = isFlag ? 'start with --executor auto' : `remove "${setting}"`;
-    const where = isFlag ? '' : `${await settingPlace(home, [setting])}: `;
-    return [[bad(`${where}${chosen.reason}; or ${fix}`)], chosen];
+    const isFromFlag = flags.executor !== undefined;
+    const fix = isFromFlag ? 'start with --executor auto' : `remove "${setting}"`;
+    const location = isFromFlag ? '' : `${await locateSetting(home, [setting])}: `;
+    return [[badFinding(`${location}${chosen.reason}; or ${fix}`)], chosen];
   }
-  const isFlag = flags.command !== undefined;
-  const trouble = await commandTrouble(options, isFlag ? context.cwd : home.folder);
-  if (trouble !== null) {
-    const where = isFlag ? '--command' : `${await settingPlace(home, ['command'])}: "command"`;
-    return [[bad(`${where}: ${trouble}`)], chosen];
+  const isFromFlag = flags.command !== undefined;
+  const problem = await findCommandProblem(options, isFromFlag ? context.cwd : home.folder);
+  if (problem !== null) {
+    const location = isFromFlag ? '--command' : `${await locateSetting(home, ['command'])}: "command"`;
+    return [[badFinding(`${location}: ${problem}`)], chosen];
   }
   if (!('reason' in chosen)) {
-    const found = chosen.agents.map((agent) => good(`${executorText(agent)} (${agent.why})`));
-    return [[...found, ...chosen.missing.map(({ reason }) => warning(reason))], chosen];
+    const agentFindings = chosen.agents.map((agent) => goodFinding(`${formatExecutor(agent)} (${agent.why})`));
+    return [[...agentFindings, ...chosen.missing.map(({ reason }) => warningFinding(reason))], chosen];
   }
-  if (isAlone) return [[bad(`this PC has no agent to run: ${chosen.fixes.join(', or ')}`)], chosen];
-  return [[warning(`this PC takes no work: ${chosen.reason}`)], chosen];
+  if (isAlone) return [[badFinding(`this PC has no agent to run: ${chosen.fixes.join(', or ')}`)], chosen];
+  return [[warningFinding(`this PC takes no work: ${chosen.reason}`)], chosen];
 }
 
-async function reviewer({ context, options, prices }: Planned): Promise<Found<Reviewer | null>> {
+async function checkReviewer({ context, options, prices }: ResolvedContext): Promise<CheckResult<Reviewer | null>> {
   const { reviewer: name, executors, command } = options;
   if (name === null) return [[], null];
-  const found = await chooseReviewer(name, executors, { command, env: context.env, prices });
+  const selection = await chooseReviewer(name, executors, { command, env: context.env, prices });
   return [
     [
-      'reason' in found
-        ? warning(`other PCs review the changes made here, if they can: ${found.reason}`)
-        : good(`by ${found.name}`),
+      'reason' in selection
+        ? warningFinding(`other PCs review the changes made here, if they can: ${selection.reason}`)
+        : goodFinding(`by ${selection.name}`),
     ],
-    found,
+    selection,
   ];
 }
 
-async function sandbox(plan: Planned): Promise<Found<Pick<Offer, 'sandboxes' | 'problems'>>> {
-  const { context, home, flags, options, isAlone } = plan;
+async function checkSandbox(resolved: ResolvedContext): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'problems'>>> {
+  const { context, home, flags, options, isAlone } = resolved;
   const { sandbox: mode, allowHosts } = options;
   const opened = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
-  const share = (sandboxes: Sandboxes): Promise<Sandboxes> => sharing(sandboxes, options, context.env);
+  const applySharing = (sandboxes: SandboxFactory): Promise<SandboxFactory> =>
+    withSharedAccess(sandboxes, options, context.env);
   if (opened.type === 'sandbox')
-    return [[good(opened.sandboxes.name ?? '')], { sandboxes: await share(opened.sandboxes), problems: [] }];
-  const sandboxes = await share(noSandboxes);
+    return [
+      [goodFinding(opened.sandboxes.name ?? '')],
+      { sandboxes: await applySharing(opened.sandboxes), problems: [] },
+    ];
+  const sandboxes = await applySharing(noSandboxFactory);
   if (mode === 'auto' && existsSync(home.hadSandbox)) {
     const problem = { type: 'sandbox-gone', reason: opened.reason } as const;
-    return [[(isAlone ? bad : warning)(problemLine(problem))], { sandboxes, problems: [problem] }];
+    return [[(isAlone ? badFinding : warningFinding)(problemLine(problem))], { sandboxes, problems: [problem] }];
   }
-  const none = { sandboxes, problems: [] };
-  if (mode !== 'require') return [[warning(`agents can read what you can: ${opened.reason}`)], none];
-  const isFlag = flags.sandbox !== undefined;
-  const text = isFlag
+  const unsandboxed = { sandboxes, problems: [] };
+  if (mode !== 'require') return [[warningFinding(`agents can read what you can: ${opened.reason}`)], unsandboxed];
+  const isFromFlag = flags.sandbox !== undefined;
+  const text = isFromFlag
     ? `no sandbox: ${opened.reason}; or start with --sandbox auto`
-    : `${await settingPlace(home, ['sandbox'])}: "sandbox" requires one: ${opened.reason}`;
-  return [[bad(text)], none];
+    : `${await locateSetting(home, ['sandbox'])}: "sandbox" requires one: ${opened.reason}`;
+  return [[badFinding(text)], unsandboxed];
 }
 
-/** Without an error for a malformed file, agents would work with another prompt or more tools. */
-async function specialists({ home }: Start, specialties: readonly string[]): Promise<Found<SpecialistCatalogue>> {
+/**
+ * Checks the specialist files. A malformed file is an error: otherwise agents would run with a different prompt or more
+ * tools.
+ */
+async function checkSpecialists(
+  { home }: CheckContext,
+  specialties: readonly string[],
+): Promise<CheckResult<SpecialistCatalogue>> {
   const catalogue = await readCatalogue(home.folder);
-  const own = catalogue.specialists.filter(({ origin }) => origin === 'home').length;
-  const missing = missingSpecialistNote(specialties, catalogue);
+  const customCount = catalogue.specialists.filter(({ origin }) => origin === 'home').length;
+  const missing = missingSpecialistWarning(specialties, catalogue);
   const findings = [
-    good(`${catalogue.specialists.length - own} built in, ${own} of your own`),
-    ...catalogue.problems.map((problem) => bad(`${problemText(problem)}: fix or remove it`)),
-    // First, because a start logs only a few warnings.
-    ...(missing === null ? [] : [warning(missing)]),
-    ...doubtsIn(catalogue).map((doubt) => warning(problemText(doubt))),
+    goodFinding(`${catalogue.specialists.length - customCount} built in, ${customCount} of your own`),
+    ...catalogue.problems.map((problem) => badFinding(`${formatSpecialistProblem(problem)}: fix or remove it`)),
+    // List this warning first, because startup logs only the first few.
+    ...(missing === null ? [] : [warningFinding(missing)]),
+    ...specialistWarningsOf(catalogue).map((doubt) => warningFinding(formatSpecialistProblem(doubt))),
   ];
   return [findings, catalogue];
 }
 
-async function mesh({ context, home }: Start): Promise<Found<null>> {
-  const found = await loadMesh(home, context.env);
-  const none = 'none yet: make one with `peer init`, or join one with `peer join CODE`';
-  return [[found === null ? warning(none) : good(nameText(found.name))], null];
+async function checkMesh({ context, home }: CheckContext): Promise<CheckResult<null>> {
+  const credentials = await loadMesh(home, context.env);
+  const noMeshText = 'none yet: make one with `peer init`, or join one with `peer join CODE`';
+  return [[credentials === null ? warningFinding(noMeshText) : goodFinding(sanitizeName(credentials.name))], null];
 }
 
-async function identity({ home }: Start): Promise<Found<null>> {
-  const found = await readIdentity(home);
-  return [[good(found?.peer ?? 'none yet: the first `peer start` creates one')], null];
+async function checkIdentity({ home }: CheckContext): Promise<CheckResult<null>> {
+  const storedIdentity = await readIdentity(home);
+  return [[goodFinding(storedIdentity?.peer ?? 'none yet: the first `peer start` creates one')], null];
 }
 
-async function servers({ context }: Start): Promise<Found<null>> {
-  const isWrong = (url = ''): boolean => url !== '' && !(URL.canParse(url) && /^https?:/i.test(url));
-  const wrong = (['GITHUB_API_URL', 'GITHUB_SERVER_URL'] as const).filter((name) => isWrong(context.env[name]));
-  return [wrong.map((name) => bad(`${name} is not an address such as https://github.example.org`)), null];
+async function checkGitHubUrls({ context }: CheckContext): Promise<CheckResult<null>> {
+  const isInvalid = (url = ''): boolean => url !== '' && !(URL.canParse(url) && /^https?:/i.test(url));
+  const invalidVariables = (['GITHUB_API_URL', 'GITHUB_SERVER_URL'] as const).filter((name) =>
+    isInvalid(context.env[name]),
+  );
+  return [
+    invalidVariables.map((name) => badFinding(`${name} is not an address such as https://github.example.org`)),
+    null,
+  ];
 }
 
-/** What programs and GitHub must know to use the ports of this peer. */
-async function access({ context, options }: Planned): Promise<Found<null>> {
-  if (options.http !== null) givenToken(context.env);
+/** Validates the HTTP API token and the webhook secret, if those ports are enabled. */
+async function checkPortSecrets({ context, options }: ResolvedContext): Promise<CheckResult<null>> {
+  if (options.http !== null) tokenFromEnv(context.env);
   if (options.webhook !== null) webhookSecret(context);
   return [[], null];
 }

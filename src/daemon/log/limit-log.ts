@@ -1,37 +1,41 @@
 import { copyFileSync, fstatSync, ftruncateSync, rmSync, statSync } from 'node:fs';
-import { launchdLog } from '../../base/systems/macos.ts';
-import { outlet } from './outlet.ts';
+import { launchdLogPath } from '../../base/systems/macos.ts';
+import { stderrWriter } from './outlet.ts';
 
-/** A larger log is put aside, and replaces the one that was put aside before. */
-export const mostLogBytes = 10 * 1024 ** 2;
-const everyMs = 60_000;
+/** A log is rotated above this size. Only one rotated file is kept. */
+export const maxLogBytes = 10 * 1024 ** 2;
+const checkIntervalMs = 60_000;
 
 /**
- * A peer in the background writes to the same log for months. Only this file and launchd's are cut: a person may have sent the output
- * somewhere else. If somebody removes it, the peer begins a new one. Returns a function that ends this.
+ * Rotates the log periodically, because a background peer writes to it for months. Touches only `path` and launchd's
+ * log, never a file that the user redirected the output to. Recreates a deleted log. Returns a function that stops the
+ * rotation.
  */
-export function limitLog(path: string, serviceLog = launchdLog()): () => void {
-  const look = (): void => {
-    outlet().leaveRemovedFile(path);
-    for (const log of [path, serviceLog]) putAside(log, outlet().fd);
+export function startLogRotation(path: string, serviceLog = launchdLogPath()): () => void {
+  const check = (): void => {
+    stderrWriter().reopenIfDeleted(path);
+    for (const log of [path, serviceLog]) rotateIfTooLarge(log, stderrWriter().fd);
   };
-  const timer = setInterval(look, everyMs).unref();
+  const timer = setInterval(check, checkIntervalMs).unref();
   return () => clearInterval(timer);
 }
 
-/** The file must have been opened for appending, like the log of `peer start --background`. */
-export function putAside(path: string, fd: number, most: number = mostLogBytes): void {
+/**
+ * Copies the log to `<path>.1` and truncates it, if `fd` refers to `path` and exceeds `maxBytes`. The file must be open
+ * in append mode, like the log of `peer start --background`.
+ */
+export function rotateIfTooLarge(path: string, fd: number, maxBytes: number = maxLogBytes): void {
   try {
-    const [own, named] = [fstatSync(fd), statSync(path)];
-    if (own.ino !== named.ino || own.dev !== named.dev || own.size <= most) return;
+    const [fdStats, pathStats] = [fstatSync(fd), statSync(path)];
+    if (fdStats.ino !== pathStats.ino || fdStats.dev !== pathStats.dev || fdStats.size <= maxBytes) return;
     try {
       copyFileSync(path, `${path}.1`);
     } catch {
-      // The disk may be full, and the log must not keep it so.
+      // The disk may be full. Drop the copy and truncate anyway, to free space.
       rmSync(`${path}.1`, { force: true });
     }
     ftruncateSync(fd);
   } catch {
-    // There is no such log.
+    // The log does not exist.
   }
 }

@@ -4,19 +4,22 @@ import { hasColours } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { LogFormat } from '../../peer/home/choices.ts';
-import { logLine } from './log-line.ts';
+import { formatLogLine } from './log-line.ts';
 
-export const levels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
-type Level = (typeof levels)[number];
+export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
+type Level = (typeof logLevels)[number];
 
-/** @throws CliError for an unknown LOG_LEVEL. */
-export function logLevel(text: string | undefined): Level {
-  const level = levels.find((one) => one === (text || 'info').toLowerCase());
-  if (level === undefined) throw usageError(`LOG_LEVEL is not a level: set it to ${levels.join(', ')}, or unset it`);
+/**
+ * Parses LOG_LEVEL. Defaults to `info`.
+ * @throws CliError for an unknown level.
+ */
+export function parseLogLevel(text: string | undefined): Level {
+  const level = logLevels.find((candidate) => candidate === (text || 'info').toLowerCase());
+  if (level === undefined) throw usageError(`LOG_LEVEL is not a level: set it to ${logLevels.join(', ')}, or unset it`);
   return level;
 }
 
-/** Writes one line for each event, as JSON or as text. */
+/** Creates a logger that writes one line per event, as JSON or as text. */
 export function createLog(format: LogFormat, level: Level, write: (text: string) => void): Log {
   const isJson = format === 'json';
   const options = {
@@ -25,18 +28,18 @@ export function createLog(format: LogFormat, level: Level, write: (text: string)
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  const logger = pino(options, { write: isJson ? write : readable(write) });
+  const logger = pino(options, { write: isJson ? write : createPrettyWriter(write) });
   return (lineLevel, event, { type: _sameAsEvent, ...facts }) =>
     logger[lineLevel](isJson ? { ...facts, event } : { event, facts });
 }
 
-function readable(write: (text: string) => void): (line: string) => void {
+function createPrettyWriter(write: (text: string) => void): (line: string) => void {
   const format = prettyFactory({
     colorize: hasColours(process.stderr),
-    // A terminal shows what happens now. A file is read days later.
+    // Include the date unless the output is a terminal: a log file may be read days later.
     translateTime: process.stderr.isTTY ? 'SYS:HH:MM:ss' : 'SYS:yyyy-mm-dd HH:MM:ss',
     hideObject: true,
-    messageFormat: ({ event, facts }) => logLine(String(event), Object(facts)),
+    messageFormat: ({ event, facts }) => formatLogLine(String(event), Object(facts)),
   });
   return (line) => write(format(line));
 }

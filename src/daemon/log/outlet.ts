@@ -2,23 +2,23 @@ import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { isLinux } from '../../base/systems/linux.ts';
 
 const stderrFd = 2;
-/** The most that is buffered for a stopped terminal, in bytes. */
-const mostWaiting = 1024 * 1024;
-const retryMs = 100;
+/** Maximum amount of output to buffer while stderr is blocked. */
+const maxBufferedBytes = 1024 * 1024;
+const retryDelayMs = 100;
 
 /**
- * Writes to stderr without ever blocking or ending the peer, even if Ctrl-S stops the terminal, a pager stops reading,
- * the disk is full or the terminal is closed. Lines wait in a buffer; if it is full, they are dropped.
+ * Writes to stderr without ever blocking or crashing the peer, even if Ctrl-S pauses the terminal, a pager stops
+ * reading, the disk is full or the terminal is closed. Buffers lines, and drops them when the buffer is full.
  */
-export class Outlet {
+export class StderrWriter {
   #fd: number;
-  /** The first buffer may have been written in part. */
-  readonly #waiting: Buffer[] = [];
-  #size = 0;
-  #leftOut = 0;
+  /** The first buffer may be the remainder of a partial write. */
+  readonly #queue: Buffer[] = [];
+  #bufferedBytes = 0;
+  #droppedLines = 0;
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(fd: number = withoutBlocking(stderrFd)) {
+  constructor(fd: number = reopenNonBlocking(stderrFd)) {
     this.#fd = fd;
   }
 
@@ -26,74 +26,77 @@ export class Outlet {
     return this.#fd;
   }
 
-  /** If stderr is a file that somebody has removed, nobody can read it any more: writes to the file at `path` instead. */
-  leaveRemovedFile(path: string): void {
+  /** Switches to the file at `path` if the current output file has been deleted. */
+  reopenIfDeleted(path: string): void {
     try {
-      const found = fstatSync(this.#fd);
-      if (!found.isFile() || found.nlink > 0) return;
-      const removed = this.#fd;
+      const stats = fstatSync(this.#fd);
+      if (!stats.isFile() || stats.nlink > 0) return;
+      const deletedFd = this.#fd;
       this.#fd = openSync(path, 'a', 0o600);
-      // The real stderr stays open: its number must not go to another file.
-      if (removed !== stderrFd) closeSync(removed);
+      // Keep the real stderr open, so descriptor 2 is not reused for another file.
+      if (deletedFd !== stderrFd) closeSync(deletedFd);
     } catch {
-      // The disk may be full. The next call tries again.
+      // The disk may be full. The next call retries.
     }
   }
 
-  readonly line = (text: string): void => this.write(`${text}\n`);
+  readonly writeLine = (text: string): void => this.write(`${text}\n`);
 
   write(text: string): void {
-    if (this.#size > mostWaiting) {
-      this.#leftOut += 1;
+    if (this.#bufferedBytes > maxBufferedBytes) {
+      this.#droppedLines += 1;
       return;
     }
-    if (this.#leftOut > 0) this.#add(`(${this.#leftOut} lines were dropped here)\n`);
-    this.#leftOut = 0;
-    this.#add(text);
+    if (this.#droppedLines > 0) this.#enqueue(`(${this.#droppedLines} lines were dropped here)\n`);
+    this.#droppedLines = 0;
+    this.#enqueue(text);
     if (this.#timer === null) this.#flush();
   }
 
-  #add(text: string): void {
+  #enqueue(text: string): void {
     const bytes = Buffer.from(text);
-    this.#waiting.push(bytes);
-    this.#size += bytes.length;
+    this.#queue.push(bytes);
+    this.#bufferedBytes += bytes.length;
   }
 
   #flush(): void {
     this.#timer = null;
     try {
-      for (let [next] = this.#waiting; next !== undefined; [next] = this.#waiting) {
+      for (let [next] = this.#queue; next !== undefined; [next] = this.#queue) {
         const written = writeSync(this.#fd, next);
-        this.#size -= written;
-        if (written === next.length) this.#waiting.shift();
-        else this.#waiting[0] = next.subarray(written);
+        this.#bufferedBytes -= written;
+        if (written === next.length) this.#queue.shift();
+        else this.#queue[0] = next.subarray(written);
       }
     } catch (error) {
-      const isFull = error instanceof Error && 'code' in error && error.code === 'EAGAIN';
-      if (isFull) {
-        this.#timer = setTimeout(() => this.#flush(), retryMs).unref();
+      const wouldBlock = error instanceof Error && 'code' in error && error.code === 'EAGAIN';
+      if (wouldBlock) {
+        this.#timer = setTimeout(() => this.#flush(), retryDelayMs).unref();
         return;
       }
-      // The output is closed or full: nothing can be written any more.
-      this.#waiting.length = 0;
-      this.#size = 0;
+      // The output is closed or the disk is full: discard the buffered lines.
+      this.#queue.length = 0;
+      this.#bufferedBytes = 0;
     }
   }
 }
 
-let shared: Outlet | null = null;
-/** One for the whole process, so that lines stay in order. */
-export function outlet(): Outlet {
-  shared ??= new Outlet();
-  return shared;
+let sharedWriter: StderrWriter | null = null;
+/** Returns the process-wide writer. Sharing one instance keeps lines in order. */
+export function stderrWriter(): StderrWriter {
+  sharedWriter ??= new StderrWriter();
+  return sharedWriter;
 }
 
-/** Reopens the terminal or pipe: setting O_NONBLOCK on the shared one would affect other processes. */
-function withoutBlocking(fd: number): number {
+/**
+ * Reopens a terminal or pipe in non-blocking mode. Setting O_NONBLOCK on the inherited descriptor would affect other
+ * processes.
+ */
+function reopenNonBlocking(fd: number): number {
   try {
-    const found = fstatSync(fd);
-    if (!found.isFIFO() && !found.isCharacterDevice()) return fd;
-    const path = isLinux ? `/proc/self/fd/${fd}` : found.isFIFO() ? null : '/dev/tty';
+    const stats = fstatSync(fd);
+    if (!stats.isFIFO() && !stats.isCharacterDevice()) return fd;
+    const path = isLinux ? `/proc/self/fd/${fd}` : stats.isFIFO() ? null : '/dev/tty';
     return path === null ? fd : openSync(path, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
     return fd;

@@ -1,32 +1,32 @@
 import { CliError, ExitCodes, messageOf } from '../../base/exit.ts';
 import { every, onFailure } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
-import { problemText } from '../../peer/problems.ts';
+import { formatProblem } from '../../peer/problems.ts';
 import type { PeerService } from '../../peer/service.ts';
 
-const everyMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /**
- * Logs each problem once while it lasts. Returns a function that stops watching. Calls `end` if another process was the
- * first to run with this peer's identity: the votes of two such peers would count twice.
+ * Polls the peer's problems, and logs each one once for as long as it persists. Calls `onFatal` if another process was
+ * already running with this peer's identity, because both would vote. Returns a function that stops polling.
  */
 export function watchProblems(
   service: Pick<PeerService, 'problems'>,
   log: Log,
-  end: (error: CliError) => void,
+  onFatal: (error: CliError) => void,
 ): () => void {
-  let told: readonly string[] = [];
-  return every('checking for problems', everyMs, () => {
-    const problems = service.problems().map((problem) => ({ problem, reason: problemText(problem) }));
+  let loggedReasons: readonly string[] = [];
+  return every('checking for problems', pollIntervalMs, () => {
+    const problems = service.problems().map((problem) => ({ problem, reason: formatProblem(problem) }));
     for (const { problem, reason } of problems) {
-      if (problem.type === 'copied-identity' && problem.mustStop) end(new CliError(ExitCodes.failed, reason));
-      else if (!told.includes(reason)) log('warn', problem.type, { reason });
+      if (problem.type === 'copied-identity' && problem.mustStop) onFatal(new CliError(ExitCodes.failed, reason));
+      else if (!loggedReasons.includes(reason)) log('warn', problem.type, { reason });
     }
-    told = problems.map(({ reason }) => reason);
+    loggedReasons = problems.map(({ reason }) => reason);
   });
 }
 
-/** Logs failures of background work. Of a long series, only every power of two is a warning. */
+/** Logs failures of background jobs. In a series of failures, only the 1st, 2nd, 4th, 8th, … is logged as a warning. */
 export const logFailures = (log: Log): (() => void) =>
   onFailure(({ name, error, count }) => {
     log(Number.isInteger(Math.log2(count)) ? 'warn' : 'debug', 'failed', { reason: `${name}: ${messageOf(error)}` });

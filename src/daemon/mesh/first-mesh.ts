@@ -1,4 +1,4 @@
-import { nameText } from '../../base/console-text.ts';
+import { sanitizeName } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import type { Home } from '../../peer/home/home.ts';
@@ -6,37 +6,41 @@ import type { MeshCredentials } from '../../peer/home/join-code.ts';
 import { initMesh } from '../../peer/home/mesh.ts';
 import { listenForMeshes } from '../../peer/network/discovery/beacon.ts';
 
-const listenForMeshesMs = 3_000;
-const mostMeshesNamed = 5;
+const discoveryTimeoutMs = 3_000;
+const maxListedMeshes = 5;
 
 /**
- * Makes a mesh for a PC that is in none. Keeps the options before the error: the next start follows on `peer join`.
- * @throws CliError if a mesh is found nearby: this PC most likely belongs to that one.
+ * Creates a mesh for a PC that is not in one.
+ * @throws CliError if a mesh is found nearby, because this PC most likely belongs there. Saves the options first, so
+ * the start after `peer join` can reuse them.
  */
-export async function firstMesh(
+export async function createFirstMesh(
   context: ProcessContext,
   home: Home,
   mdns: boolean,
-  keepOptions: () => Promise<void>,
+  saveOptions: () => Promise<void>,
 ): Promise<MeshCredentials> {
   if (mdns) {
     context.err('this PC is not in a mesh yet; looking for one nearby …');
-    const heard = await listenForMeshes(listenForMeshesMs);
-    if (heard.length > 0) {
-      await keepOptions();
-      const which = `${heard.length === 1 ? 'the mesh' : 'the meshes'} ${meshNames(heard)}`;
+    const nearbyMeshes = await listenForMeshes(discoveryTimeoutMs);
+    if (nearbyMeshes.length > 0) {
+      await saveOptions();
+      const meshesText = `${nearbyMeshes.length === 1 ? 'the mesh' : 'the meshes'} ${formatMeshNames(nearbyMeshes)}`;
       throw usageError(
-        `found ${which} nearby: run \`peer invite\` on one of its PCs and \`peer join CODE\` here, or make a separate mesh with \`peer init\``,
+        `found ${meshesText} nearby: run \`peer invite\` on one of its PCs and \`peer join CODE\` here, or make a separate mesh with \`peer init\``,
       );
     }
   }
   const mesh = await initMesh(home);
-  context.err(`made the mesh ${nameText(mesh.name)}`);
+  context.err(`made the mesh ${sanitizeName(mesh.name)}`);
   return mesh;
 }
 
-/** Names only a few meshes: anybody on the network can send any number of names. */
-function meshNames(heard: readonly string[]): string {
-  const rest = heard.length - mostMeshesNamed;
-  return [...heard.slice(0, mostMeshesNamed).map(nameText), ...(rest > 0 ? [`${rest} more`] : [])].join(', ');
+/** Lists only the first few names, because anyone on the network can announce any number of meshes. */
+function formatMeshNames(nearbyMeshes: readonly string[]): string {
+  const omittedCount = nearbyMeshes.length - maxListedMeshes;
+  return [
+    ...nearbyMeshes.slice(0, maxListedMeshes).map(sanitizeName),
+    ...(omittedCount > 0 ? [`${omittedCount} more`] : []),
+  ].join(', ');
 }

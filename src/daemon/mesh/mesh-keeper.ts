@@ -1,78 +1,81 @@
-import { nameText } from '../../base/console-text.ts';
+import { sanitizeName } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { MeshState } from '../../peer/core/step/io.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { MeshCredentials } from '../../peer/home/join-code.ts';
-import { keepMesh, keysOf, withMembers } from '../../peer/home/mesh.ts';
+import { allKeysOf, saveMesh, withMembers } from '../../peer/home/mesh.ts';
 import type { PeerService } from '../../peer/service.ts';
 
-/** Keeps mesh.json up to date while the peer runs. */
-export class MeshKeeper {
+/** Persists key and membership changes to mesh.json while the peer runs. */
+export class MeshFileWriter {
   readonly #home: Home;
   #mesh: MeshCredentials;
-  #writing: Promise<void> = Promise.resolve();
-  #retries = new AbortController();
+  #pendingWrite: Promise<void> = Promise.resolve();
+  #retryController = new AbortController();
   #removedBy: string | undefined;
 
   constructor(home: Home, mesh: MeshCredentials) {
     this.#home = home;
     this.#mesh = mesh;
-    this.#learn(mesh);
+    this.#registerSecrets(mesh);
   }
 
   get mesh(): MeshCredentials {
     return this.#mesh;
   }
 
-  keep({ key, members }: MeshState): void {
+  save({ key, members }: MeshState): void {
     this.#mesh = withMembers(this.#mesh, key, members);
-    this.#learn(this.#mesh);
-    this.#retries.abort();
-    this.#retries = new AbortController();
-    spawn('saving the members of the mesh', () => this.#write(), { retryUntil: this.#retries.signal });
+    this.#registerSecrets(this.#mesh);
+    this.#retryController.abort();
+    this.#retryController = new AbortController();
+    spawn('saving the members of the mesh', () => this.#write(), { retryUntil: this.#retryController.signal });
   }
 
-  /** Waits until the last change is on disk. Returns why it is not, or null. */
-  whyNotSaved(): Promise<string | null> {
-    return this.#writing.then(() => null, messageOf);
+  /** Waits for the latest write. Returns its error message, or null on success. */
+  lastSaveError(): Promise<string | null> {
+    return this.#pendingWrite.then(() => null, messageOf);
   }
 
-  /** A PC that was removed must not go on alone: the others do its work now. Returns a function that unsubscribes. */
-  endWhenRemoved(service: PeerService, end: (error: unknown) => void): () => void {
-    const look = (): void => {
-      const own = service
+  /**
+   * Stops the peer and calls `onFatal` when this PC is removed from the mesh, because other peers then take over its
+   * work. Returns a function that unsubscribes.
+   */
+  stopWhenRemoved(service: PeerService, onFatal: (error: unknown) => void): () => void {
+    const checkMembership = (): void => {
+      const selfMember = service
         .view()
         .members()
         .find(({ peer }) => peer === service.self);
-      if (own === undefined || own.isMember) return;
+      if (selfMember === undefined || selfMember.isMember) return;
       unsubscribe();
-      const by = own.by ?? 'another PC';
-      const text = `${nameText(by)} has removed this PC from the mesh ${nameText(this.#mesh.name)}`;
-      this.#removedBy = by;
-      // If the file cannot be written, the others say it again after the next start.
+      const removedBy = selfMember.by ?? 'another PC';
+      const text = `${sanitizeName(removedBy)} has removed this PC from the mesh ${sanitizeName(this.#mesh.name)}`;
+      this.#removedBy = removedBy;
+      // Stop even if the write fails: the other peers report the removal again after the next start.
       spawn('leaving the mesh', () =>
         this.#write()
           .finally(() => service.stop())
-          .finally(() => end(usageError(text))),
+          .finally(() => onFatal(usageError(text))),
       );
     };
     const unsubscribe = service.subscribe((event) => {
-      if (event.type === 'member-removed') look();
+      if (event.type === 'member-removed') checkMembership();
     });
-    // The event can come before the subscription.
-    look();
+    // Check now too: the removal may have happened before the subscription.
+    checkMembership();
     return unsubscribe;
   }
 
   #write(): Promise<void> {
-    const write = (): Promise<void> => keepMesh(this.#home, this.#mesh, this.#removedBy);
-    this.#writing = this.#writing.then(write, write);
-    return this.#writing;
+    const write = (): Promise<void> => saveMesh(this.#home, this.#mesh, this.#removedBy);
+    this.#pendingWrite = this.#pendingWrite.then(write, write);
+    return this.#pendingWrite;
   }
 
-  #learn(mesh: MeshCredentials): void {
-    for (const one of keysOf(mesh)) secrets.learn('the key of the mesh', one);
+  #registerSecrets(mesh: MeshCredentials): void {
+    for (const key of allKeysOf(mesh)) secrets.register('the key of the mesh', key);
   }
 }

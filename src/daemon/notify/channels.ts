@@ -1,90 +1,90 @@
 import { oneLine } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { type Ran, run } from '../../base/run.ts';
+import { type RunResult, run } from '../../base/run.ts';
 import { isMac } from '../../base/systems/macos.ts';
 import type { Notice } from './notice.ts';
 
-const limitMs = 10_000;
+const deliveryTimeoutMs = 10_000;
 
-/** Delivers a notice. Returns why that failed, or null. */
+/** Delivers a notification. Returns an error message, or null on success. */
 export type Channel = (notice: Notice, signal: AbortSignal) => Promise<string | null>;
 
-/** The variables that the tool needs to find the desktop session. It gets no others, and so no keys. */
+/** Variables that the notifier needs to find the desktop session. No others are passed, so it never sees a key. */
 const sessionVariables = [
   ...['PATH', 'HOME', 'LANG', 'DISPLAY', 'WAYLAND_DISPLAY', 'XDG_RUNTIME_DIR', 'DBUS_SESSION_BUS_ADDRESS'],
 ];
 
 const appleScript = ['on run argv', 'display notification (item 2 of argv) with title (item 1 of argv)', 'end run'];
 
-/** Shows notices with the system's own tool. Fails where there is no desktop session. */
-export const desktop =
+/** Shows desktop notifications with `osascript` or `notify-send`. Fails without a desktop session. */
+export const createDesktopChannel =
   (env: ProcessContext['env'], usesAppleScript = isMac): Channel =>
   async ({ title, text }, signal) => {
-    const session = Object.fromEntries(sessionVariables.map((name) => [name, env[name]]));
-    const options = { env: session, signal, timeoutMs: limitMs };
-    const ran = usesAppleScript
+    const sessionEnv = Object.fromEntries(sessionVariables.map((name) => [name, env[name]]));
+    const options = { env: sessionEnv, signal, timeoutMs: deliveryTimeoutMs };
+    const result = usesAppleScript
       ? await run('osascript', [...appleScript.flatMap((line) => ['-e', line]), title, text], options)
-      : await run('notify-send', ['--app-name=issue-mesh', '--', title, withoutMarkup(text)], options);
-    return failureOf(ran);
+      : await run('notify-send', ['--app-name=issue-mesh', '--', title, escapeMarkup(text)], options);
+    return describeFailure(result);
   };
 
-/** Linux desktops read the text as markup. */
-const withoutMarkup = (text: string): string =>
+/** Linux desktops interpret the notification body as markup. */
+const escapeMarkup = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
-/** The person's own command, or the URL that gets each notice by POST. */
-export const ownChannel = (target: string, env: ProcessContext['env']): Channel =>
-  /^https?:\/\//i.test(target) ? post(target) : command(target, env);
+/** Creates the user's configured channel: a webhook if `target` is an HTTP URL, otherwise a shell command. */
+export const createCustomChannel = (target: string, env: ProcessContext['env']): Channel =>
+  /^https?:\/\//i.test(target) ? createWebhookChannel(target) : createCommandChannel(target, env);
 
-/** Runs the command exactly as the person wrote it. The notice is only data: in variables and on standard input. */
-const command =
-  (line: string, env: ProcessContext['env']): Channel =>
+/** Runs the user's command verbatim. The notification is passed only as data, in environment variables and on stdin. */
+const createCommandChannel =
+  (commandLine: string, env: ProcessContext['env']): Channel =>
   async (notice, signal) => {
     const input = `${JSON.stringify(notice)}\n`;
-    const options = { env: { ...env, ...variablesOf(notice) }, input, signal, timeoutMs: limitMs };
-    return failureOf(await run('/bin/sh', ['-c', line], options));
+    const options = { env: { ...env, ...noticeVariables(notice) }, input, signal, timeoutMs: deliveryTimeoutMs };
+    return describeFailure(await run('/bin/sh', ['-c', commandLine], options));
   };
 
-export const variablesOf = ({ event, title, text, url }: Notice): Readonly<Record<string, string>> => ({
+export const noticeVariables = ({ event, title, text, url }: Notice): Readonly<Record<string, string>> => ({
   PEER_EVENT: event,
   PEER_TITLE: title,
   PEER_TEXT: text,
   PEER_URL: url ?? '',
 });
 
-/** Errors name only the host, because the whole URL is often a secret. */
-const post =
+/** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
+const createWebhookChannel =
   (address: string): Channel =>
   async (notice, signal) => {
     const { host } = new URL(address);
     try {
-      const answer = await fetch(withoutLogin(address), {
+      const response = await fetch(stripCredentials(address), {
         method: 'POST',
-        headers: { ...loginIn(address), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
+        headers: { ...basicAuthHeaders(address), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
         body: JSON.stringify(notice),
-        signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
+        signal: AbortSignal.any([signal, AbortSignal.timeout(deliveryTimeoutMs)]),
       });
-      await answer.body?.cancel();
-      return answer.ok ? null : `${host} answered with HTTP status ${answer.status}`;
+      await response.body?.cancel();
+      return response.ok ? null : `${host} answered with HTTP status ${response.status}`;
     } catch (error) {
-      const isLate = error instanceof Error && error.name === 'TimeoutError';
-      return isLate ? `${host} did not answer within ${limitMs / 1_000} s` : `${host} cannot be reached`;
+      const isTimeout = error instanceof Error && error.name === 'TimeoutError';
+      return isTimeout ? `${host} did not answer within ${deliveryTimeoutMs / 1_000} s` : `${host} cannot be reached`;
     }
   };
 
-/** `fetch` refuses an address with a login in it. */
-const withoutLogin = (address: string): URL => Object.assign(new URL(address), { username: '', password: '' });
+/** `fetch` rejects a URL that contains credentials. */
+const stripCredentials = (address: string): URL => Object.assign(new URL(address), { username: '', password: '' });
 
-function loginIn(address: string): Readonly<Record<string, string>> {
+function basicAuthHeaders(address: string): Readonly<Record<string, string>> {
   const { username, password } = new URL(address);
-  // Some services take a token as the password of nobody.
+  // An empty username alone still counts as a login: some services take a token as the password.
   if (username === '' && password === '') return {};
-  const login = [username, password].map(decoded).join(':');
-  return { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
+  const credentials = [username, password].map(decodeLeniently).join(':');
+  return { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` };
 }
 
-/** People write a `%` as it is. */
-function decoded(text: string): string {
+/** Percent-decodes the text. Returns it unchanged if that fails, because users often leave a `%` unescaped. */
+function decodeLeniently(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -92,9 +92,9 @@ function decoded(text: string): string {
   }
 }
 
-function failureOf({ failed, isLate, reason, stderr }: Ran): string | null {
-  if (isLate) return `it took longer than ${limitMs / 1_000} s`;
+function describeFailure({ failed, timedOut, reason, stderr }: RunResult): string | null {
+  if (timedOut) return `it took longer than ${deliveryTimeoutMs / 1_000} s`;
   if (!failed) return null;
-  const said = oneLine(stderr.trim().split('\n').at(-1) ?? '', 200);
-  return said === '' ? reason : `${reason}: ${said}`;
+  const lastStderrLine = oneLine(stderr.trim().split('\n').at(-1) ?? '', 200);
+  return lastStderrLine === '' ? reason : `${reason}: ${lastStderrLine}`;
 }

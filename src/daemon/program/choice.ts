@@ -13,59 +13,69 @@ import { dirname, join } from 'node:path';
 import type { Home } from '../../peer/home/home.ts';
 
 /**
- * Which program `peer` runs with this state folder. Programs are named by the hash of their package. The installed
- * program reads this file, however old it is: fields may be added but never changed.
+ * Selects the version of issue-mesh that `peer` runs with this state folder. A version is identified by its package
+ * hash. Any older installed version may read this file, so fields may be added but never changed.
  */
 export interface ProgramChoice {
-  /** The installed program that made this choice. Any other was installed later, so it is what the person wants. */
+  /**
+   * Build id of the installed version that made this choice. A different installed version is newer and overrides the
+   * choice.
+   */
   readonly installed: string;
-  /** Null: the installed program. */
+  /** The active version. Null means the installed version. */
   readonly current: string | null;
-  /** A program that is yet to start for the first time. Older installed programs count their tries in `starts`. */
+  /** A new version that has not become ready yet. Older installed versions count their start attempts in `starts`. */
   readonly trial: { readonly program: string; readonly starts: number } | null;
-  /** On the first day of `current`: the program to go back to, and until when, in milliseconds since 1970. */
+  /**
+   * Set for the first day of `current`: the version to roll back to, and the end of the probation in epoch
+   * milliseconds.
+   */
   readonly probation?: { readonly previous: string | null; readonly until: number } | null;
-  /** The last program that has failed. */
+  /** The version that failed most recently. */
   readonly failed: string | null;
 }
 
 const probationMs = 24 * 3_600_000;
 
-type Programs = Pick<Home, 'programs'>;
+type ProgramsFolder = Pick<Home, 'programs'>;
 
-const fileOf = ({ programs }: Programs): string => join(programs, 'choice.json');
+const choiceFile = ({ programs }: ProgramsFolder): string => join(programs, 'choice.json');
 
-/** Where the `peer` program of a package is. */
-export const cliOf = ({ programs }: Programs, program: string): string =>
+/** Returns the path of an unpacked version's `cli.js`. */
+export const cliPathOf = ({ programs }: ProgramsFolder, program: string): string =>
   join(programs, program, 'package', 'dist', 'cli.js');
 
-/** Whether this is not the installed `cli.js`, but one of a state folder. */
-export const isAdded = (cli: string): boolean =>
+/** Whether `cli` belongs to a version that was unpacked into a state folder, rather than to the installed version. */
+export const isUnpackedCli = (cli: string): boolean =>
   /\/programs\/[0-9a-f]{64}(?:\.new)?\/package\/dist\/cli\.js$/.test(cli);
 
-/** Changes with every build. `cli` is the path of its `cli.js`, which names files by their content. */
-export const idOf = (cli: string): string =>
+/**
+ * Returns an id that changes with every build. Hashing `cli.js` covers all code, because it refers to the other files
+ * by content hash.
+ */
+export const buildIdOf = (cli: string): string =>
   createHash('sha256')
     .update(readFileSync(cli))
     .update(readFileSync(join(dirname(cli), '..', 'package.json')))
     .digest('hex');
 
-/** The choice that applies to this installed program. */
-export function readChoice(home: Programs, installed: string): ProgramChoice {
-  const none = { installed, current: null, trial: null, failed: null };
-  const known = { ...none, ...Object(readJson(fileOf(home))) };
-  return known.installed === installed ? known : none;
+/** Reads the saved choice. Returns the default if there is none, or if a different installed version saved it. */
+export function readChoice(home: ProgramsFolder, installed: string): ProgramChoice {
+  const defaults = { installed, current: null, trial: null, failed: null };
+  const saved = { ...defaults, ...Object(readJson(choiceFile(home))) };
+  return saved.installed === installed ? saved : defaults;
 }
 
-export const writeChoice = (home: Programs, choice: ProgramChoice): void => writeJson(fileOf(home), choice);
+export const writeChoice = (home: ProgramsFolder, choice: ProgramChoice): void => writeJson(choiceFile(home), choice);
 
-export const ifUnpacked = (home: Programs, program: string | null): string | null =>
-  typeof program === 'string' && existsSync(cliOf(home, program)) ? program : null;
+/** Returns `program` if its files exist, otherwise null. */
+export const ifUnpacked = (home: ProgramsFolder, program: string | null): string | null =>
+  typeof program === 'string' && existsSync(cliPathOf(home, program)) ? program : null;
 
-export const programToStart = (home: Programs, { trial, current }: ProgramChoice): string | null =>
+export const programToStart = (home: ProgramsFolder, { trial, current }: ProgramChoice): string | null =>
   ifUnpacked(home, trial?.program ?? null) ?? ifUnpacked(home, current);
 
-/** A program is on trial until it is ready for the first time, and then on probation for a day. */
+/** Returns a version's stage: `trial` until it first becomes ready, then `probation` for a day, then `proven`. */
 export function stageOf(
   choice: ProgramChoice,
   program: string | null,
@@ -76,8 +86,8 @@ export function stageOf(
   return program === choice.current && nowMs < (choice.probation?.until ?? 0) ? 'probation' : 'proven';
 }
 
-/** The program on trial is ready. */
-export const promoted = (choice: ProgramChoice, nowMs: number): ProgramChoice => ({
+/** Returns the choice after the trial version has become ready. */
+export const promoteTrial = (choice: ProgramChoice, nowMs: number): ProgramChoice => ({
   ...choice,
   current: choice.trial?.program ?? null,
   trial: null,
@@ -85,13 +95,13 @@ export const promoted = (choice: ProgramChoice, nowMs: number): ProgramChoice =>
   failed: null,
 });
 
-/** The program on trial or on probation has failed. */
-export const rolledBack = (choice: ProgramChoice, failed: string | null): ProgramChoice =>
+/** Returns the choice after a version on trial or on probation has failed. */
+export const rollBack = (choice: ProgramChoice, failed: string | null): ProgramChoice =>
   failed === choice.trial?.program
     ? { ...choice, trial: null, failed }
     : { ...choice, current: choice.probation?.previous ?? null, probation: null, failed };
 
-/** Undefined if the file is missing or damaged. */
+/** Returns undefined if the file is missing or corrupt. */
 export function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
@@ -100,7 +110,7 @@ export function readJson(file: string): unknown {
   }
 }
 
-/** Atomic and durable. It is synchronous, so that nothing comes between reading a file and writing it. */
+/** Writes atomically and durably. Synchronous, so that no other code runs in the middle of a read-modify-write. */
 export function writeJson(file: string, value: unknown): void {
   const temporary = `${file}.${process.pid}.new`;
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });

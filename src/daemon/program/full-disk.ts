@@ -1,41 +1,42 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { firstError } from '../../base/files/opened.ts';
+import { unwrapSuppressedError } from '../../base/files/opened.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { freeBytesOf } from '../../git/space.ts';
-import { whyUnwritable } from '../../peer/home/files.ts';
+import { probeWriteError } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { StoreError } from '../../peer/store/store.ts';
 
-/** With less than this, the peer would soon end again. */
-const enoughBytes = 64 * 2 ** 20;
+/** With less free space, the peer would soon fail again. */
+const minFreeBytes = 64 * 2 ** 20;
 
-/** No space, inodes, quota or file descriptors are left. Nothing is broken, and there may soon be some again. */
-const passing = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
+/** Errors for exhausted space, inodes, quota or file descriptors. These may clear up without intervention. */
+const transientErrorCodes = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
 
-interface Disk {
-  readonly hasRoom: (folder: string) => Promise<boolean>;
-  readonly everyMs: number;
+interface DiskProbe {
+  readonly hasFreeSpace: (folder: string) => Promise<boolean>;
+  readonly intervalMs: number;
 }
 
-const ownDisk: Disk = {
-  hasRoom: async (folder) => (await freeBytesOf(folder)) >= enoughBytes && (await whyUnwritable(folder)) === null,
-  everyMs: 1_000,
+const defaultDiskProbe: DiskProbe = {
+  hasFreeSpace: async (folder) =>
+    (await freeBytesOf(folder)) >= minFreeBytes && (await probeWriteError(folder)) === null,
+  intervalMs: 1_000,
 };
 
 /**
- * A peer that cannot write must end, because it could break its promises. If only space is missing, it can return: this
- * waits until there is some. Any other error is thrown again.
+ * If `thrown` means that the disk is full, waits until there is space again, so the peer can restart. Rethrows any
+ * other error. A peer that cannot write has to stop, because it could break the promises it made as an elector.
  */
-export async function outlastFullDisk(
+export async function waitForDiskSpace(
   thrown: unknown,
   { env, err }: Pick<ProcessContext, 'env' | 'err'>,
-  { hasRoom, everyMs }: Disk = ownDisk,
+  { hasFreeSpace, intervalMs }: DiskProbe = defaultDiskProbe,
 ): Promise<void> {
-  const error = firstError(thrown);
+  const error = unwrapSuppressedError(thrown);
   const { folder } = locateHome(env);
   if (!(error instanceof StoreError) || error.code !== 'unwritable') throw error;
-  if (!passing.includes(error.refusal ?? '') && (await hasRoom(folder))) throw error;
+  if (!transientErrorCodes.includes(error.refusal ?? '') && (await hasFreeSpace(folder))) throw error;
   err(`peer: ${error.message}. The peer starts again once it can write.`);
-  do await delay(everyMs);
-  while (!(await hasRoom(folder)));
+  do await delay(intervalMs);
+  while (!(await hasFreeSpace(folder)));
 }

@@ -5,66 +5,72 @@ import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import type { Home } from '../../peer/home/home.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
-import { toBytes } from '../../protocol/values/cbor.ts';
+import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { peerIdSchema } from '../../protocol/values/ids.ts';
-import { cliOf, ifUnpacked, readJson, writeJson } from './choice.ts';
+import { cliPathOf, ifUnpacked, readJson, writeJson } from './choice.ts';
 import { cliPath } from './own-program.ts';
 
-/** What a person wants all PCs of the mesh to run. It travels from peer to peer, and the newest one applies. */
-export const orderSchema = z.object({
-  /** The SHA-256 of the package that the person has confirmed. */
+/**
+ * A signed request that all PCs of the mesh run one version. Peers forward it to each other, and the newest manifest
+ * wins.
+ */
+export const updateManifestSchema = z.object({
+  /** The SHA-256 of the package that the user confirmed. */
   hash: z.string().regex(/^[0-9a-f]{64}$/),
   version: z.string().max(50),
-  /** In milliseconds since 1970, by the clock of the PC where the person was. */
+  /** Epoch milliseconds, by the clock of the issuing PC. */
   at: z.int().positive(),
   by: peerIdSchema,
-  /** In base64, by the peer of that PC. */
+  /** Base64 signature of the issuing peer (`by`). */
   signature: z.string().max(100),
 });
-export type UpdateOrder = z.infer<typeof orderSchema>;
-type Unsigned = Omit<UpdateOrder, 'signature'>;
+export type UpdateManifest = z.infer<typeof updateManifestSchema>;
+type UnsignedManifest = Omit<UpdateManifest, 'signature'>;
 
-/** The first word keeps this apart from everything else that peers sign. */
-const signedPart = ({ hash, version, at, by }: Unsigned): Uint8Array => toBytes(['update', hash, version, at, by]);
+/** The `update` prefix separates these signatures from everything else that peers sign. */
+const signedBytes = ({ hash, version, at, by }: UnsignedManifest): Uint8Array =>
+  encodeCbor(['update', hash, version, at, by]);
 
-export const signOrder = (order: Unsigned, sign: Sign): UpdateOrder => ({
-  ...order,
-  signature: Buffer.from(sign(signedPart(order))).toString('base64'),
+export const signManifest = (manifest: UnsignedManifest, sign: Sign): UpdateManifest => ({
+  ...manifest,
+  signature: Buffer.from(sign(signedBytes(manifest))).toString('base64'),
 });
 
-export const isSigned = (order: UpdateOrder, verify: Verify): boolean =>
-  verify(order.by, signedPart(order), Buffer.from(order.signature, 'base64'));
+export const hasValidSignature = (manifest: UpdateManifest, verify: Verify): boolean =>
+  verify(manifest.by, signedBytes(manifest), Buffer.from(manifest.signature, 'base64'));
 
-const keptSchema = orderSchema.extend({
-  /** This PC has followed it once, or ignores it. What a person changes here later is up to them. */
+const storedManifestSchema = updateManifestSchema.extend({
+  /** True once this PC has applied or ignored the manifest. Later local version changes are not overridden. */
   isSettled: z.boolean(),
-  /** The installed program when the order came. */
+  /** Build id of the installed version when the manifest arrived. */
   installed: z.string(),
-  /** The PCs that have begun their change and have not reported success. They stop the rollout, also while they are off. */
+  /** PCs that began the update and have not reported success. They block the rollout, even while they are offline. */
   unfinished: z.array(peerIdSchema).default([]),
-  /** This PC has changed before all others. */
+  /** Whether this PC was the first to update. */
   isFirst: z.boolean().default(false),
 });
-export type KeptOrder = z.infer<typeof keptSchema>;
+export type StoredManifest = z.infer<typeof storedManifestSchema>;
 
-const fileOf = ({ programs }: Home): string => join(programs, 'order.json');
+const manifestFile = ({ programs }: Home): string => join(programs, 'order.json');
 
-export const readOrder = (home: Home): KeptOrder | null => keptSchema.safeParse(readJson(fileOf(home))).data ?? null;
+export const readManifest = (home: Home): StoredManifest | null =>
+  storedManifestSchema.safeParse(readJson(manifestFile(home))).data ?? null;
 
-export const keepOrder = (home: Home, order: KeptOrder): void => writeJson(fileOf(home), order);
+export const saveManifest = (home: Home, manifest: StoredManifest): void => writeJson(manifestFile(home), manifest);
 
 /**
- * Whether the order would downgrade this PC: its version is not higher, and the PC has joined the mesh or has got its
- * program after the order. npm gives all files one modification time, so `ctime` shows when it installed them.
+ * Whether the manifest is stale for this PC: its version is not higher, and it predates this PC's joining the mesh or
+ * getting its current version. Uses `ctime` as the install time, because npm gives all files the same mtime.
  */
-export function isOutdated({ at, version }: UpdateOrder, home: Home, current: string | null): boolean {
+export function isOutdated({ at, version }: UpdateManifest, home: Home, current: string | null): boolean {
   const program = ifUnpacked(home, current);
-  const manifest = findPackageJSON(pathToFileURL(program === null ? cliPath : cliOf(home, program))) ?? '';
+  const packageJson = findPackageJSON(pathToFileURL(program === null ? cliPath : cliPathOf(home, program))) ?? '';
   const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const [ordered = '', own = ''] = [version, Object(readJson(manifest)).version].map(
-    (one) => `${one}`.split(/[-+]/)[0],
+  const [targetVersion = '', localVersion = ''] = [version, Object(readJson(packageJson)).version].map(
+    (rawVersion) => `${rawVersion}`.split(/[-+]/)[0],
   );
   return (
-    at < Math.max(statSync(manifest).ctimeMs, joinedAt) && ordered.localeCompare(own, 'en', { numeric: true }) <= 0
+    at < Math.max(statSync(packageJson).ctimeMs, joinedAt) &&
+    targetVersion.localeCompare(localVersion, 'en', { numeric: true }) <= 0
   );
 }

@@ -11,210 +11,237 @@ import { every, spawn } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
-import { type Files, type Network, RefusedError } from '../../peer/network/network.ts';
+import { type FileHandler, type Network, RefusedError } from '../../peer/network/network.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { cliOf, idOf, type ProgramChoice, readChoice, writeChoice } from './choice.ts';
+import { buildIdOf, cliPathOf, type ProgramChoice, readChoice, writeChoice } from './choice.ts';
 import {
+  hasValidSignature,
   isOutdated,
-  isSigned,
-  type KeptOrder,
-  keepOrder,
-  orderSchema,
-  readOrder,
-  signOrder,
-  type UpdateOrder,
+  readManifest,
+  type StoredManifest,
+  saveManifest,
+  signManifest,
+  type UpdateManifest,
+  updateManifestSchema,
 } from './order.ts';
 import { cliPath } from './own-program.ts';
-import { addProgram, hashOf, mostPackageBytes, packageOf } from './package.ts';
+import { addProgram, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
 
-const usualTiming = {
-  /** How often a PC that waits asks for its turn. */
+const defaultTiming = {
+  /** How often a waiting PC requests its turn. */
   everyMs: 2_000,
   /** How long the first PC must run the new version before the others follow. */
   soakMs: 30_000,
 };
-const mostTextBytes = 10_000;
+const maxMessageBytes = 10_000;
 
-const names = { order: 'program/order', state: 'program/state', turn: 'program/turn', leaving: 'program/leaving' };
+const resourceNames = {
+  order: 'program/order',
+  state: 'program/state',
+  turn: 'program/turn',
+  leaving: 'program/leaving',
+};
 
 export const ProgramStates = ['updated', 'waiting', 'updating', 'failed'] as const;
 const stateSchema = z.object({ hash: z.string(), state: z.enum(ProgramStates) });
 export type ProgramState = (typeof ProgramStates)[number];
 
-export interface RolloutParts {
+export interface RolloutDeps {
   readonly home: Home;
   readonly identity: Identity & { readonly verify: Verify };
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly log: Log;
-  readonly timing?: typeof usualTiming;
+  readonly timing?: typeof defaultTiming;
 }
 
 /**
- * Brings every PC of the mesh to the program that a person has confirmed on one of them, one PC after the other.
+ * Rolls out a version that the user confirmed on one PC to every PC of the mesh, one PC at a time.
  *
- * Each peer passes the order on to all that it meets, so PCs that were off follow when they are back. A peer changes its
- * program only if every connected peer agrees. None agrees while it asks for a turn itself, or while it knows of a PC
- * that has begun its change and has not reported success. Peers that take no updates have no say.
+ * Each peer forwards the update manifest to every peer that connects, so offline PCs catch up when they return. A peer
+ * updates only if every connected peer grants it the turn. A peer refuses while it is requesting a turn itself, or
+ * while it knows of a PC that began its update and has not reported success. Peers that accept no updates do not vote.
  */
-export class Rollout implements Files {
-  readonly #parts: Required<RolloutParts>;
+export class Rollout implements FileHandler {
+  readonly #deps: Required<RolloutDeps>;
   readonly #startedAt = performance.now();
-  /** Others connect, and tell the order once, before this PC has read its own files. */
-  readonly #begun = Promise.withResolvers<void>();
+  /**
+   * Holds back incoming requests until `start`. Other peers send the manifest only once, possibly before this PC has
+   * read its own files.
+   */
+  readonly #started = Promise.withResolvers<void>();
   #service: PeerService | null = null;
-  #kept: KeptOrder | null = null;
-  #isAsking = false;
-  #running: Promise<void> | null = null;
+  #storedManifest: StoredManifest | null = null;
+  #isRequestingTurn = false;
+  #currentStep: Promise<void> | null = null;
   #restart = (): void => {};
-  #stopSteps = (): void => {};
+  #stopLoop = (): void => {};
 
-  constructor(parts: RolloutParts) {
-    this.#parts = { timing: usualTiming, ...parts };
+  constructor(deps: RolloutDeps) {
+    this.#deps = { timing: defaultTiming, ...deps };
   }
 
-  /** `restart` hands over the work of this PC and starts its peer again. Returns a function that ends this. */
-  begin(service: PeerService, restart: () => void): () => void {
+  /**
+   * Starts taking part in rollouts. `restart` hands over this PC's work and restarts its peer. Returns a function that
+   * stops taking part.
+   */
+  start(service: PeerService, restart: () => void): () => void {
     this.#service = service;
-    this.#kept = readOrder(this.#parts.home);
-    this.#begun.resolve();
+    this.#storedManifest = readManifest(this.#deps.home);
+    this.#started.resolve();
     this.#restart = restart;
     const unsubscribe = service.subscribe((event) => event.type === 'peer-up' && this.#advance([event.peer]));
     this.#advance(this.#neighbours());
     return () => {
       unsubscribe();
-      this.#stopSteps();
+      this.#stopLoop();
     };
   }
 
-  /** A person wants all PCs to run this program, which is here already. */
-  async order(hash: string, version: string): Promise<void> {
-    const { peer: by, sign } = this.#parts.identity;
-    // The clock of the PC that gave the last order may be ahead of this one.
-    const at = Math.max(Date.now(), (this.#order?.at ?? 0) + 1);
-    this.#accept(signOrder({ hash, version, at, by }, sign));
+  /** Issues a manifest that tells all PCs to run this version. Its package must already be on this PC. */
+  async issueManifest(hash: string, version: string): Promise<void> {
+    const { peer: by, sign } = this.#deps.identity;
+    // Always supersede the previous manifest, even if its issuer's clock is ahead.
+    const at = Math.max(Date.now(), (this.#manifest?.at ?? 0) + 1);
+    this.#accept(signManifest({ hash, version, at, by }, sign));
     this.#advance([]);
-    // A PC that does not know the order yet would seem to take no updates.
-    await this.#tell(this.#neighbours());
+    // Wait for delivery: a PC without the manifest would appear to accept no updates.
+    await this.#sendManifest(this.#neighbours());
   }
 
-  /** How far each PC is that is connected, or away for its change. Null: it takes no updates. */
+  /**
+   * Returns the state of each PC that is connected or is restarting for the update. Null means that the PC accepts no
+   * updates.
+   */
   async progress(): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
-    const states = await this.#poll();
-    const away = this.#unfinished().map((peer) => [peer, 'updating'] as const);
-    return new Map([[this.#parts.identity.peer, this.#state()], ...away, ...states]);
+    const states = await this.#pollStates();
+    const restarting = this.#unfinishedPeers().map((peer) => [peer, 'updating'] as const);
+    return new Map([[this.#deps.identity.peer, this.#state()], ...restarting, ...states]);
   }
 
-  /** The version that runs here, if this peer has ordered it. */
-  orderedBy(peer: PeerId): string | null {
-    return this.#kept?.by === peer && this.#choice().current === this.#kept.hash ? this.#kept.version : null;
+  /** Returns the version that runs on this PC if `peer` issued its manifest, otherwise null. */
+  versionIssuedBy(peer: PeerId): string | null {
+    return this.#storedManifest?.by === peer && this.#readChoice().current === this.#storedManifest.hash
+      ? this.#storedManifest.version
+      : null;
   }
 
   async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#begun.promise;
-    const said = await text(bounded(chunks, mostTextBytes));
-    if (name === names.order) {
-      if (this.#accept(orderSchema.parse(parseJson(said)))) this.#advance(this.#neighbours());
-    } else if (said !== this.#order?.hash) throw new Error('another program is wanted here');
-    else if (name === names.leaving) this.#note(from, 'updating');
-    else if (name !== names.turn) throw new Error('not wanted here');
+    await this.#started.promise;
+    const payload = await text(limitBytes(chunks, maxMessageBytes));
+    if (name === resourceNames.order) {
+      if (this.#accept(updateManifestSchema.parse(parseJson(payload)))) this.#advance(this.#neighbours());
+    } else if (payload !== this.#manifest?.hash) throw new Error('another program is wanted here');
+    else if (name === resourceNames.leaving) this.#recordPeerState(from, 'updating');
+    else if (name !== resourceNames.turn) throw new Error('not wanted here');
     else {
-      await this.#poll(this.#unfinished());
-      const isBusy = this.#isAsking || ['updating', 'failed'].includes(this.#state());
-      if (isBusy || this.#unfinished().some((peer) => peer !== from)) throw new Error('not now');
+      await this.#pollStates(this.#unfinishedPeers());
+      const isBusy = this.#isRequestingTurn || ['updating', 'failed'].includes(this.#state());
+      if (isBusy || this.#unfinishedPeers().some((peer) => peer !== from)) throw new Error('not now');
     }
   }
 
   async onGet(_from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null> {
-    await this.#begun.promise;
-    const order = this.#order;
-    if (order === null) return null;
-    if (name === names.state) return chunkOf(JSON.stringify({ hash: order.hash, state: this.#state() }));
-    const file = packageOf(this.#parts.home, order.hash);
-    return name === `program/${order.hash}` && existsSync(file) ? createReadStream(file) : null;
+    await this.#started.promise;
+    const manifest = this.#manifest;
+    if (manifest === null) return null;
+    if (name === resourceNames.state) return toStream(JSON.stringify({ hash: manifest.hash, state: this.#state() }));
+    const file = tarballPathOf(this.#deps.home, manifest.hash);
+    return name === `program/${manifest.hash}` && existsSync(file) ? createReadStream(file) : null;
   }
 
-  /** The order of a PC that was removed is void. */
-  get #order(): KeptOrder | null {
-    return this.#kept !== null && this.#isMember(this.#kept.by) ? this.#kept : null;
+  /** The current manifest. A manifest from a removed PC is void. */
+  get #manifest(): StoredManifest | null {
+    return this.#storedManifest !== null && this.#isMember(this.#storedManifest.by) ? this.#storedManifest : null;
   }
 
-  /** The newest order applies. One from the future would win for ever. Returns whether this one is new here. */
-  #accept(order: UpdateOrder): boolean {
-    const { home, identity, log } = this.#parts;
-    if (this.#order !== null && this.#order.at >= order.at) return false;
-    if (!this.#isMember(order.by) || !isSigned(order, identity.verify)) throw new Error('no member has signed this');
-    if (order.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
-    const choice = this.#choice();
+  /**
+   * Stores the manifest if it is the newest, and returns whether it was stored. Rejects a manifest dated in the future,
+   * which could never be superseded.
+   */
+  #accept(manifest: UpdateManifest): boolean {
+    const { home, identity, log } = this.#deps;
+    if (this.#manifest !== null && this.#manifest.at >= manifest.at) return false;
+    if (!this.#isMember(manifest.by) || !hasValidSignature(manifest, identity.verify))
+      throw new Error('no member has signed this');
+    if (manifest.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
+    const choice = this.#readChoice();
     if (choice.failed !== null) writeChoice(home, { ...choice, failed: null });
-    const isSettled = order.by !== identity.peer && isOutdated(order, home, choice.current);
-    this.#keep({ ...order, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
+    const isSettled = manifest.by !== identity.peer && isOutdated(manifest, home, choice.current);
+    this.#saveManifest({ ...manifest, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
     const reason = isSettled ? 'this PC ignores an earlier order for version' : 'all PCs are to run version';
-    log('info', 'update', { reason: `${reason} ${order.version}` });
+    log('info', 'update', { reason: `${reason} ${manifest.version}` });
     return true;
   }
 
-  /** Passes the order on, and follows it without further backoff: there is a new order, or a new source for the package. */
+  /**
+   * Forwards the manifest to `peers`, and restarts the update loop without backoff. Called when there is a new manifest
+   * or a new source for the package.
+   */
   #advance(peers: readonly PeerId[]): void {
-    spawn('passing on an update', () => this.#tell(peers));
-    this.#stopSteps();
-    this.#stopSteps = every('updating this PC', this.#parts.timing.everyMs, () => {
-      this.#running ??= this.#step().finally(() => {
-        this.#running = null;
+    spawn('passing on an update', () => this.#sendManifest(peers));
+    this.#stopLoop();
+    this.#stopLoop = every('updating this PC', this.#deps.timing.everyMs, () => {
+      this.#currentStep ??= this.#step().finally(() => {
+        this.#currentStep = null;
       });
-      return this.#running;
+      return this.#currentStep;
     });
   }
 
   async #step(): Promise<void> {
-    const { home, log, timing } = this.#parts;
-    const order = this.#order;
-    if (order === null || order.isSettled) return this.#stopSteps();
+    const { home, log, timing } = this.#deps;
+    const manifest = this.#manifest;
+    if (manifest === null || manifest.isSettled) return this.#stopLoop();
     const state = this.#state();
     if (state === 'updating') return;
-    if (state !== 'waiting') return this.#keep({ ...order, isSettled: true });
-    if (!existsSync(packageOf(home, order.hash))) return this.#fetch(order);
-    // Of two PCs that ask at the same time, neither gets its turn.
+    if (state !== 'waiting') return this.#saveManifest({ ...manifest, isSettled: true });
+    if (!existsSync(tarballPathOf(home, manifest.hash))) return this.#fetchPackage(manifest);
+    // Add jitter: if two PCs request a turn at the same time, neither gets it.
     await delay(Math.random() * timing.everyMs, null, { ref: false });
-    this.#isAsking = true;
+    this.#isRequestingTurn = true;
     try {
-      const states = await this.#poll();
-      const voters = [...states].flatMap(([peer, one]) => (one === null ? [] : [peer]));
-      if (this.#unfinished().length > 0 || !(await this.#putToAll(voters, names.turn, order.hash))) return;
-      await this.#putToAll(voters, names.leaving, order.hash);
-      const latest = this.#order;
-      if (latest?.at !== order.at) return;
-      this.#keep({ ...latest, isFirst: voters.length > 0 && ![...states.values()].includes('updated') });
-      writeChoice(home, { ...this.#choice(), trial: { program: order.hash, starts: 0 } });
+      const states = await this.#pollStates();
+      const voters = [...states].flatMap(([peer, peerState]) => (peerState === null ? [] : [peer]));
+      if (this.#unfinishedPeers().length > 0 || !(await this.#putToAll(voters, resourceNames.turn, manifest.hash)))
+        return;
+      await this.#putToAll(voters, resourceNames.leaving, manifest.hash);
+      const latest = this.#manifest;
+      if (latest?.at !== manifest.at) return;
+      this.#saveManifest({ ...latest, isFirst: voters.length > 0 && ![...states.values()].includes('updated') });
+      writeChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
     } finally {
-      this.#isAsking = false;
+      this.#isRequestingTurn = false;
     }
-    log('info', 'update', { reason: `this PC changes to version ${order.version}` });
+    log('info', 'update', { reason: `this PC changes to version ${manifest.version}` });
     this.#restart();
   }
 
   #state(): ProgramState {
-    const order = this.#order;
-    if (order === null) return 'updated';
-    const { installed, current, trial, failed } = this.#choice();
-    if (failed === order.hash) return 'failed';
-    if (trial?.program === order.hash) return 'updating';
-    if (order.isSettled || installed !== order.installed) return 'updated';
-    const isSoaking = order.isFirst && performance.now() - this.#startedAt < this.#parts.timing.soakMs;
-    if (current === order.hash) return isSoaking ? 'updating' : 'updated';
-    // The installed program may be the same one.
-    const cli = cliOf(this.#parts.home, order.hash);
-    return current === null && existsSync(cli) && idOf(cli) === installed ? 'updated' : 'waiting';
+    const manifest = this.#manifest;
+    if (manifest === null) return 'updated';
+    const { installed, current, trial, failed } = this.#readChoice();
+    if (failed === manifest.hash) return 'failed';
+    if (trial?.program === manifest.hash) return 'updating';
+    if (manifest.isSettled || installed !== manifest.installed) return 'updated';
+    const isSoaking = manifest.isFirst && performance.now() - this.#startedAt < this.#deps.timing.soakMs;
+    if (current === manifest.hash) return isSoaking ? 'updating' : 'updated';
+    // The installed version may already be the requested build.
+    const cli = cliPathOf(this.#deps.home, manifest.hash);
+    return current === null && existsSync(cli) && buildIdOf(cli) === installed ? 'updated' : 'waiting';
   }
 
-  /** Gets the package from the first neighbour that has it. If it does not run here, the change has failed. */
-  async #fetch({ hash, version }: UpdateOrder): Promise<void> {
-    const { home, network, log } = this.#parts;
+  /**
+   * Downloads the package from the first neighbour that has it. Marks the update as failed if the package does not run
+   * on this PC.
+   */
+  async #fetchPackage({ hash, version }: UpdateManifest): Promise<void> {
+    const { home, network, log } = this.#deps;
     const file = join(home.programs, 'incoming.tgz');
-    const isFetched = async (peer: PeerId): Promise<boolean> => {
-      await writeFile(file, bounded(network.get(peer, `program/${hash}`), mostPackageBytes));
-      return (await hashOf(file)) === hash;
+    const tryDownload = async (peer: PeerId): Promise<boolean> => {
+      await writeFile(file, limitBytes(network.get(peer, `program/${hash}`), maxPackageBytes));
+      return (await hashFile(file)) === hash;
     };
     let reason = 'no connected PC has the package';
     try {
@@ -222,12 +249,12 @@ export class Rollout implements Files {
         const onError = (error: unknown): void => {
           if (!(error instanceof RefusedError)) reason = `the package did not arrive: ${messageOf(error)}`;
         };
-        if (!(await isFetched(peer).catch(onError)) || this.#order?.hash !== hash) continue;
-        return await addProgram(home, file, this.#choice()).then(
+        if (!(await tryDownload(peer).catch(onError)) || this.#manifest?.hash !== hash) continue;
+        return await addProgram(home, file, this.#readChoice()).then(
           () => {},
           (error: unknown) => {
             log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
-            writeChoice(home, { ...this.#choice(), failed: hash });
+            writeChoice(home, { ...this.#readChoice(), failed: hash });
           },
         );
       }
@@ -237,71 +264,77 @@ export class Rollout implements Files {
     }
   }
 
-  /** Asks peers for their state. Only a refusal means that a peer takes no updates: after an error, it still has a say. */
-  async #poll(peers = this.#neighbours()): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
+  /**
+   * Asks peers for their update state. Only an explicit refusal means that a peer accepts no updates. After any other
+   * error, the peer keeps its vote.
+   */
+  async #pollStates(peers = this.#neighbours()): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
     const stateOf = async (peer: PeerId): Promise<ProgramState | null> => {
       try {
-        const said = await text(bounded(this.#parts.network.get(peer, names.state), mostTextBytes));
-        const { hash, state } = stateSchema.parse(parseJson(said));
-        return hash === this.#order?.hash ? this.#note(peer, state) : 'waiting';
+        const payload = await text(limitBytes(this.#deps.network.get(peer, resourceNames.state), maxMessageBytes));
+        const { hash, state } = stateSchema.parse(parseJson(payload));
+        return hash === this.#manifest?.hash ? this.#recordPeerState(peer, state) : 'waiting';
       } catch (error) {
-        if (this.#unfinished().includes(peer)) return 'updating';
+        if (this.#unfinishedPeers().includes(peer)) return 'updating';
         return error instanceof RefusedError ? null : 'waiting';
       }
     };
     return new Map(await Promise.all(peers.map(async (peer) => [peer, await stateOf(peer)] as const)));
   }
 
-  #note(peer: PeerId, state: ProgramState): ProgramState {
-    const order = this.#order;
-    if (order === null || state === 'waiting' || order.unfinished.includes(peer) === (state !== 'updated'))
+  #recordPeerState(peer: PeerId, state: ProgramState): ProgramState {
+    const manifest = this.#manifest;
+    if (manifest === null || state === 'waiting' || manifest.unfinished.includes(peer) === (state !== 'updated'))
       return state;
-    const others = order.unfinished.filter((one) => one !== peer);
-    this.#keep({ ...order, unfinished: state === 'updated' ? others : [...others, peer] });
+    const otherPeers = manifest.unfinished.filter((unfinishedPeer) => unfinishedPeer !== peer);
+    this.#saveManifest({ ...manifest, unfinished: state === 'updated' ? otherPeers : [...otherPeers, peer] });
     return state;
   }
 
-  /** Whether all have accepted it. */
-  async #putToAll(peers: readonly PeerId[], name: string, said: string): Promise<boolean> {
-    const answers = await Promise.allSettled(peers.map((peer) => this.#parts.network.put(peer, name, chunkOf(said))));
-    return answers.every(({ status }) => status === 'fulfilled');
+  /** Sends `payload` to each peer, and returns whether all accepted it. */
+  async #putToAll(peers: readonly PeerId[], name: string, payload: string): Promise<boolean> {
+    const results = await Promise.allSettled(
+      peers.map((peer) => this.#deps.network.put(peer, name, toStream(payload))),
+    );
+    return results.every(({ status }) => status === 'fulfilled');
   }
 
-  async #tell(peers: readonly PeerId[]): Promise<void> {
-    if (this.#order !== null) await this.#putToAll(peers, names.order, JSON.stringify(orderSchema.parse(this.#order)));
+  async #sendManifest(peers: readonly PeerId[]): Promise<void> {
+    if (this.#manifest !== null)
+      await this.#putToAll(peers, resourceNames.order, JSON.stringify(updateManifestSchema.parse(this.#manifest)));
   }
 
-  #keep(order: KeptOrder): void {
-    keepOrder(this.#parts.home, order);
-    this.#kept = order;
+  #saveManifest(manifest: StoredManifest): void {
+    saveManifest(this.#deps.home, manifest);
+    this.#storedManifest = manifest;
   }
 
-  #unfinished(): readonly PeerId[] {
-    return this.#order?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
+  #unfinishedPeers(): readonly PeerId[] {
+    return this.#manifest?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
   }
 
-  #choice(): ProgramChoice {
-    return readChoice(this.#parts.home, idOf(cliPath));
+  #readChoice(): ProgramChoice {
+    return readChoice(this.#deps.home, buildIdOf(cliPath));
   }
 
   #isMember(peer: PeerId): boolean {
     const members = this.#service?.view().members() ?? [];
-    return members.some((one) => one.peer === peer && one.isMember);
+    return members.some((member) => member.peer === peer && member.isMember);
   }
 
   #neighbours(): readonly PeerId[] {
-    const known = this.#service?.view().peers() ?? [];
-    return known.filter(({ self, connected }) => !self && connected).map(({ advert }) => advert.peer);
+    const peers = this.#service?.view().peers() ?? [];
+    return peers.filter(({ self, connected }) => !self && connected).map(({ advert }) => advert.peer);
   }
 }
 
-const chunkOf = (said: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(said)]);
+const toStream = (payload: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(payload)]);
 
-async function* bounded(chunks: AsyncIterable<Uint8Array>, most: number): AsyncGenerator<Uint8Array> {
+async function* limitBytes(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of chunks) {
     bytes += chunk.length;
-    if (bytes > most) throw new Error('too large');
+    if (bytes > maxBytes) throw new Error('too large');
     yield chunk;
   }
 }

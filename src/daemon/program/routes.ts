@@ -1,38 +1,41 @@
 import { z } from 'zod';
-import { type Extras, failure } from '../../peer/control/app.ts';
+import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { byText } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/ids.ts';
 import { ProgramStates, type Rollout } from './rollout.ts';
 
 export const updatePath = '/api/update';
 
-const orderSchema = z.strictObject({ hash: z.string(), version: z.string() });
+const updateRequestSchema = z.strictObject({ hash: z.string(), version: z.string() });
 
-/** `state` is null if the version of that PC is too old to take part. */
+/** Rollout progress. `state` is null if the PC accepts no updates, for example because its version is too old. */
 export const rolloutSchema = z.object({
   pcs: z.array(z.object({ peer: z.string(), name: z.string(), state: z.enum(ProgramStates).nullable() })),
-  /** The names of PCs that are off, and were there in the last 30 days. */
+  /** Names of offline PCs that were seen in the last 30 days. */
   off: z.array(z.string()),
 });
 export type RolloutJson = z.infer<typeof rolloutSchema>;
 
-/** Only for this PC's own commands: a token of the HTTP API must not be enough to replace programs. */
+/**
+ * Adds the update routes. They are served only on the control socket: an HTTP API token must not be enough to replace
+ * the software.
+ */
 export const updateRoutes =
-  (service: PeerService, rollout: Rollout): Extras['extend'] =>
+  (service: PeerService, rollout: Rollout): ControlAppDeps['extend'] =>
   (app) => {
-    const answer = async (): Promise<RolloutJson> => {
+    const rolloutStatus = async (): Promise<RolloutJson> => {
       const names = new Map(service.view().names());
       const states = await rollout.progress();
       const pcs = [...states].map(([peer, state]) => ({ peer, state, name: names.get(peer) ?? peer }));
       const members = service.view().versions();
       const off = members.flatMap(([peer]) => (states.has(peer) ? [] : (names.get(peer) ?? peer)));
-      return { pcs: pcs.toSorted((a, b) => byText(a.name, b.name)), off };
+      return { pcs: pcs.toSorted((a, b) => compareStrings(a.name, b.name)), off };
     };
-    app.get(updatePath, async (c) => c.json(await answer()));
+    app.get(updatePath, async (c) => c.json(await rolloutStatus()));
     app.post(updatePath, async (c) => {
-      const order = orderSchema.safeParse(await c.req.json().catch(() => undefined));
-      if (!order.success) return failure(c, 'bad-request', 'malformed order');
-      await rollout.order(order.data.hash, order.data.version);
-      return c.json(await answer());
+      const request = updateRequestSchema.safeParse(await c.req.json().catch(() => undefined));
+      if (!request.success) return errorResponse(c, 'bad-request', 'malformed order');
+      await rollout.issueManifest(request.data.hash, request.data.version);
+      return c.json(await rolloutStatus());
     });
   };

@@ -1,5 +1,5 @@
-/** Paths of the control API, which github.ts serves. */
-export const paths = {
+/** Control API paths that github.ts serves. */
+export const gitHubRoutePaths = {
   issue: '/api/github/issue',
   place: '/api/github/place',
   login: '/api/github/login',

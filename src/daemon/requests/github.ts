@@ -1,15 +1,15 @@
 import type { Context } from 'hono';
 import { z } from 'zod';
 import { RepositoryError } from '../../agents/intake/errors.ts';
-import { checkPlace } from '../../agents/intake/place.ts';
+import { checkTarget } from '../../agents/intake/place.ts';
 import { checkToken, hasLogin } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
-import { rightsIn } from '../../github/api/rights.ts';
+import { checkPermissions } from '../../github/api/rights.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { findIssue } from '../../github/blocked/blockers.ts';
-import { type Extras, failure } from '../../peer/control/app.ts';
+import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
-import { paths } from './github-paths.ts';
+import { gitHubRoutePaths } from './github-paths.ts';
 
 export const issueSchema = z.strictObject({
   owner: z.string(),
@@ -24,40 +24,50 @@ export const placeSchema = z.strictObject({
   path: z.string().nullable(),
 });
 
-/** Lets commands use the peer's GitHub login: their own terminal may have no token. */
+/** Adds routes that let CLI commands use the peer's GitHub login, because their own shell may have no token. */
 export const gitHubRoutes =
-  (env: Environment): Extras['extend'] =>
+  (env: Environment): ControlAppDeps['extend'] =>
   (app) => {
-    app.get(paths.login, async (c) => {
+    app.get(gitHubRoutePaths.login, async (c) => {
       const token = await checkToken(env);
       return c.json(token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token);
     });
-    app.post(paths.issue, (c) =>
-      answer(c, issueSchema, ({ number, allComments, ...of }) => findIssue(env, of, number, { allComments })),
+    app.post(gitHubRoutePaths.issue, (c) =>
+      handleRequest(c, issueSchema, ({ number, allComments, ...repository }) =>
+        findIssue(env, repository, number, { allComments }),
+      ),
     );
-    app.post(paths.rights, (c) =>
-      answer(c, repositoryNameSchema, async (of) => ((await hasLogin(env)) ? rightsIn(gitHubSettings(env), of) : null)),
+    app.post(gitHubRoutePaths.rights, (c) =>
+      handleRequest(c, repositoryNameSchema, async (repository) =>
+        (await hasLogin(env)) ? checkPermissions(gitHubSettings(env), repository) : null,
+      ),
     );
-    app.post(paths.place, (c) => answer(c, placeSchema, (place) => checkPlace(env, place, { textOf })));
+    app.post(gitHubRoutePaths.place, (c) =>
+      handleRequest(c, placeSchema, (place) => checkTarget(env, place, { formatError })),
+    );
   };
 
-/** The person reads this in another terminal. A new token there would not reach the running peer. */
-const textOf = (error: Error): string =>
+/**
+ * Says where to fix a rejected token: the user reads this in another terminal, and a token set there would not reach
+ * the peer.
+ */
+const formatError = (error: Error): string =>
   error instanceof ForgeError && error.code === 'unauthorized'
     ? `${error.message} where the peer runs, then run \`peer stop\` and \`peer start\``
     : error.message;
 
-async function answer<T>(
+async function handleRequest<T>(
   c: Context,
   schema: z.ZodType<T>,
-  find: (asked: T) => Promise<object | null>,
+  handler: (request: T) => Promise<object | null>,
 ): Promise<Response> {
-  const asked = schema.safeParse(await c.req.json().catch(() => undefined));
-  if (!asked.success) return failure(c, 'bad-request', 'malformed question about GitHub');
+  const request = schema.safeParse(await c.req.json().catch(() => undefined));
+  if (!request.success) return errorResponse(c, 'bad-request', 'malformed question about GitHub');
   try {
-    return c.json(await find(asked.data));
+    return c.json(await handler(request.data));
   } catch (error) {
-    if (error instanceof ForgeError || error instanceof RepositoryError) return failure(c, 'forge', textOf(error));
+    if (error instanceof ForgeError || error instanceof RepositoryError)
+      return errorResponse(c, 'forge', formatError(error));
     throw error;
   }
 }

@@ -1,15 +1,15 @@
 import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
-import { readIfIntact } from '../../peer/home/files.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { tryReadFile } from '../../peer/home/files.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { pullFactsSchema } from '../../protocol/watch.ts';
+import { pullStatusSchema } from '../../protocol/watch.ts';
 
-const fileSchema = z.array(pullFactsSchema);
+const fileSchema = z.array(pullStatusSchema);
 
-/** Older versions kept merges and dismissals in this file. The peers that hear them now store them with the tasks. */
-export async function recallEndedPulls(service: Pick<PeerService, 'command'>, path: string): Promise<void> {
-  const pulls = parseAs(fileSchema, (await readIfIntact(path)) ?? '') ?? [];
-  for (let from = 0; from < pulls.length; from += Limits.pullsPerMessage)
-    await service.command({ type: 'pulls', pulls: pulls.slice(from, from + Limits.pullsPerMessage) });
+/** Migrates the merges and dismissals that older versions saved in this file. Peers now store them with the tasks. */
+export async function importLegacyEndedPulls(service: Pick<PeerService, 'command'>, path: string): Promise<void> {
+  const pulls = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '') ?? [];
+  for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
+    await service.command({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
 }

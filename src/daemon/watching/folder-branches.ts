@@ -1,39 +1,48 @@
-import { needsPersonMs } from '../../facts/groups.ts';
+import { attentionPeriodMs } from '../../facts/groups.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import type { PullFacts } from '../../protocol/watch.ts';
+import type { PullRequestStatus } from '../../protocol/watch.ts';
 
-/** Tells the mesh which branches people have merged or deleted, of those that this PC has left in their folders. */
-export async function tellBranches(
+/**
+ * Reports to the mesh which result branches the user has merged or deleted. Covers the branches that this PC published
+ * to local folder repositories.
+ */
+export async function reportBranchStates(
   service: Pick<PeerService, 'self' | 'view' | 'command'>,
   now: WallMs,
 ): Promise<void> {
   for (const { task, state, resolution } of service.view().tasks()) {
     const { repository, base } = task.body;
     const { phase, attempts } = state;
-    const last = attempts.at(-1);
-    if (phase.name !== 'done' || repository.type !== 'path' || last?.worker !== service.self) continue;
-    if (now - (last.endedAt ?? 0) > needsPersonMs || resolution !== null) continue;
-    const fate = await fateOf(phase.result, repository.path, base ?? 'HEAD');
-    if (fate === 'open') continue;
-    await service.command({ type: 'resolve', task: task.id, resolution: { state: fate, at: now, by: null } });
+    const lastAttempt = attempts.at(-1);
+    if (phase.name !== 'done' || repository.type !== 'path' || lastAttempt?.worker !== service.self) continue;
+    if (now - (lastAttempt.endedAt ?? 0) > attentionPeriodMs || resolution !== null) continue;
+    const branchState = await branchStateOf(phase.result, repository.path, base ?? 'HEAD');
+    if (branchState === 'open') continue;
+    await service.command({ type: 'resolve', task: task.id, resolution: { state: branchState, at: now, by: null } });
   }
 }
 
-/** Open if the folder cannot be read, because it may come back. */
-async function fateOf({ branch, commit }: TaskResult, cwd: string, base: string): Promise<PullFacts['state']> {
-  const folder = { cwd, asPerson: true };
+/**
+ * Returns whether the branch is open, merged or closed. An unreadable folder counts as open, because it may come back.
+ */
+async function branchStateOf(
+  { branch, commit }: TaskResult,
+  cwd: string,
+  base: string,
+): Promise<PullRequestStatus['state']> {
+  const gitOptions = { cwd, asPerson: true };
   try {
-    const found = await git(['for-each-ref', '--format=%(objectname) %(HEAD)', `refs/heads/${branch}`], folder);
-    const [tip = '', isCheckedOut] = found.stdout.trim().split(' ');
+    const refInfo = await git(['for-each-ref', '--format=%(objectname) %(HEAD)', `refs/heads/${branch}`], gitOptions);
+    const [tip = '', isCheckedOut] = refInfo.stdout.trim().split(' ');
     if (isCheckedOut) return 'open';
-    // People often delete a branch right after they have merged it.
-    const work = tip || commit;
-    if (work === null) return 'closed';
-    // Lists the commits whose changes are missing there. So a squash merge or a rebase of the work is found, too.
-    const { stdout } = await git(['cherry', base, work], folder);
+    // Fall back to the result commit: users often delete a branch right after merging it.
+    const workCommit = tip || commit;
+    if (workCommit === null) return 'closed';
+    // `git cherry` compares patches rather than commit ids, so it also detects a squashed or rebased merge.
+    const { stdout } = await git(['cherry', base, workCommit], gitOptions);
     if (!/^\+/m.test(stdout)) return 'merged';
     return tip === '' ? 'closed' : 'open';
   } catch (error) {

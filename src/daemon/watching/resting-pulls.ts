@@ -1,39 +1,39 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
 import { writeAtomically } from '../../peer/home/files.ts';
-import { type PullFacts, pullFactsSchema, pullIdOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watch.ts';
 
 /**
- * A cache of the open pull requests that needed nothing at the last poll. With it, a PC that starts to poll after a
- * restart reads only those that have changed since. Without it, nothing is lost but some quota.
+ * Caches the open pull requests that needed no action at the last poll. After a restart, the poller then reads only
+ * those that have changed. Losing the cache only costs GitHub requests.
  */
-export class RestingPulls {
+export class IdlePullCache {
   readonly #path: string;
-  #pulls: ReadonlyMap<string, PullFacts>;
+  #pulls: ReadonlyMap<string, PullRequestStatus>;
 
   constructor(path: string) {
     this.#path = path;
-    this.#pulls = byId(parseAs(z.array(pullFactsSchema), textOf(path)) ?? []);
+    this.#pulls = indexById(parseJsonAs(z.array(pullStatusSchema), readFileOrEmpty(path)) ?? []);
   }
 
-  get(pull: Pick<PullFacts, 'repository' | 'number'>): PullFacts | null {
+  get(pull: Pick<PullRequestStatus, 'repository' | 'number'>): PullRequestStatus | null {
     return this.#pulls.get(pullIdOf(pull)) ?? null;
   }
 
-  /** `known` are all pull requests that the mesh follows. Writes only if a digest has changed. */
-  async save(known: readonly PullFacts[]): Promise<void> {
-    const pulls = byId(known.filter(({ digest }) => digest !== undefined));
-    const isSame = [...pulls].every(([id, { digest }]) => this.#pulls.get(id)?.digest === digest);
-    if (isSame && pulls.size === this.#pulls.size) return;
+  /** Replaces the cache from all pull requests that the mesh follows. Writes the file only if a digest has changed. */
+  async save(followedPulls: readonly PullRequestStatus[]): Promise<void> {
+    const pulls = indexById(followedPulls.filter(({ digest }) => digest !== undefined));
+    const isUnchanged = [...pulls].every(([id, { digest }]) => this.#pulls.get(id)?.digest === digest);
+    if (isUnchanged && pulls.size === this.#pulls.size) return;
     await writeAtomically(this.#path, JSON.stringify([...pulls.values()]));
     this.#pulls = pulls;
   }
 }
 
-const byId = (pulls: readonly PullFacts[]) => new Map(pulls.map((pull) => [pullIdOf(pull), pull]));
+const indexById = (pulls: readonly PullRequestStatus[]) => new Map(pulls.map((pull) => [pullIdOf(pull), pull]));
 
-function textOf(path: string): string {
+function readFileOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -5,28 +5,28 @@ import { checkToken } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { createOctokit } from '../../github/api/github-http.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
-import { BlockedClient, waitText } from '../../github/blocked/client.ts';
-import { loginTrouble } from '../../github/logins/login.ts';
-import { backlogOf } from '../../github/watch/backlog.ts';
+import { BlockedClient, formatBlockers } from '../../github/blocked/client.ts';
+import { findLoginProblem } from '../../github/logins/login.ts';
+import { fetchBacklog } from '../../github/watch/backlog.ts';
 import { WatchClient } from '../../github/watch/client.ts';
-import type { Delivery } from '../../github/watch/events.ts';
+import type { WebhookDelivery } from '../../github/watch/events.ts';
 import { prepareWatch } from '../../github/watch/preparation.ts';
 import { type Clock, Watcher } from '../../github/watch/watcher.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { WatchJson } from '../../peer/control/watch-shapes.ts';
-import type { Watching } from '../../peer/control/watches.ts';
+import type { WatchService } from '../../peer/control/watches.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
-import { tellBranches } from './folder-branches.ts';
-import type { RestingPulls } from './resting-pulls.ts';
-import { tellUnwatched } from './unwatched-pulls.ts';
+import { reportBranchStates } from './folder-branches.ts';
+import type { IdlePullCache } from './resting-pulls.ts';
+import { reportUnwatchedPulls } from './unwatched-pulls.ts';
 import { type SubmitOutcome, WatchedIssues } from './watched-issues.ts';
 
-/** Nobody waits for a timer, so the supervisor reports its errors under this name. */
+/** Creates a clock whose timer callbacks run under the supervisor, which logs their errors under `name`. */
 export const supervisedClock = (name: string): Clock => ({
   now: () => wallMs(Date.now()),
   after: (ms, run) => {
@@ -35,95 +35,103 @@ export const supervisedClock = (name: string): Clock => ({
   },
 });
 
-/** How often to ask for pull requests that nobody looks after. Unchanged answers cost no rate limit. */
-const unwatchedMs = 2 * 60_000;
-/** The same for branches in folders. Each takes two git commands, and people look at the status soon after a merge. */
-const branchesMs = 30_000;
-const saveMs = 10_000;
-/** How often to try a token that GitHub has rejected. */
-const loginMs = 60_000;
+/**
+ * How often to poll pull requests in unwatched repositories. Unchanged responses do not count against the rate limit.
+ */
+const unwatchedPollIntervalMs = 2 * 60_000;
+/**
+ * How often to check result branches in local folders. Each check takes two git commands, and users look at the status
+ * soon after a merge.
+ */
+const branchPollIntervalMs = 30_000;
+const saveIntervalMs = 10_000;
+/** How often to retry a token that GitHub has rejected. */
+const loginRetryIntervalMs = 60_000;
 
-export interface RunningWatcher extends Watching {
-  /** Handles a webhook. Must not throw, because nobody waits for it. */
-  readonly deliver: (delivery: Delivery) => void;
+export interface RunningWatcher extends WatchService {
+  /** Handles a webhook delivery. Must not throw, because no caller awaits it. */
+  readonly deliver: (delivery: WebhookDelivery) => void;
   readonly close: () => void;
-  /** When the mesh may use the quota of this PC's GitHub login: now, or once GitHub has renewed it. */
+  /** Returns when the mesh may next use this PC's GitHub rate limit: now, or after GitHub resets it. */
   readonly freeAt: () => WallMs;
 }
 
-/** Watches repositories for as long as the peer runs. */
+/** Starts watching repositories, and starts the related periodic jobs. They run until `close` is called. */
 export function startWatching(
   context: ProcessContext,
   service: PeerService,
   catalogue: SpecialistCatalogue,
   log: Log,
-  resting: RestingPulls | null = null,
+  idlePulls: IdlePullCache | null = null,
 ): RunningWatcher {
   const settings = gitHubSettings(context.env);
   const clock = supervisedClock('watching repositories');
-  const issues = new WatchedIssues(context, service, catalogue, log, resting);
+  const issues = new WatchedIssues(context, service, catalogue, log, idlePulls);
   const clientIfLoggedIn = (): WatchClient | null =>
-    settings.login.isThere ? new WatchClient(settings, clock.now) : null;
-  const watcherWith = (login: WatchClient | null): Watcher =>
+    settings.login.isAvailable ? new WatchClient(settings, clock.now) : null;
+  const createWatcher = (watchClient: WatchClient | null): Watcher =>
     new Watcher({
-      client: login,
+      client: watchClient,
       mesh: issues,
       clock,
-      tell: ({ owner, name }, { issue, event, by }, refusal) => {
-        const what = `${owner}/${name}#${issue}: ${event} by ${by?.login ?? 'a deleted account'}`;
+      onTrigger: ({ owner, name }, { issue, event, by }, refusal) => {
+        const description = `${owner}/${name}#${issue}: ${event} by ${by?.login ?? 'a deleted account'}`;
         log('info', refusal === null ? 'issue-event' : 'issue-event-refused', {
-          reason: refusal === null ? what : `${what}: ${refusal}`,
+          reason: refusal === null ? description : `${description}: ${refusal}`,
         });
       },
-      renew: (key, present) => renewWatch(service, key, present),
+      updateWatch: (key, current) => renewWatch(service, key, current),
       warn: (repository, problem) =>
         log(problem === null ? 'info' : 'warn', 'watch', {
           reason: problem === null ? `this PC can poll ${repository}` : `this PC cannot poll ${repository}: ${problem}`,
         }),
     });
   let client = clientIfLoggedIn();
-  let watcher = watcherWith(client);
+  let watcher = createWatcher(client);
   const unsubscribe = service.subscribe(({ type }) => {
     if (type === 'watches') watcher.refresh();
   });
-  const lookAtPulls = async (): Promise<void> => {
+  const pollUnwatchedPulls = async (): Promise<void> => {
     if (client === null) {
-      // A Mac's keychain has the login of `gh`. It opens only when its user logs in, and services start before that.
+      // The login may appear late: on macOS, `gh` stores it in the keychain, which unlocks only at user login, after
+      // services have started.
       client = clientIfLoggedIn();
       if (client === null) return;
       watcher.close();
-      watcher = watcherWith(client);
+      watcher = createWatcher(client);
     }
-    await tellUnwatched(service, issues, client.pulls, clock.now);
+    await reportUnwatchedPulls(service, issues, client.pulls, clock.now);
   };
-  const looks = [
-    lookRegularly('looking at branches in folders', branchesMs, () => tellBranches(service, clock.now())),
-    lookRegularly('looking at pull requests', unwatchedMs, lookAtPulls),
-    every('saving the state of pull requests', saveMs, () => issues.saveResting()),
-    every('checking the GitHub login', loginMs, async () => {
-      // Tasks wait for this PC until GitHub accepts a request again.
-      if (loginTrouble(settings.login)?.code === 'token-rejected') await checkToken(context.env);
+  const stopFunctions = [
+    startPolling('looking at branches in folders', branchPollIntervalMs, () =>
+      reportBranchStates(service, clock.now()),
+    ),
+    startPolling('looking at pull requests', unwatchedPollIntervalMs, pollUnwatchedPulls),
+    every('saving the state of pull requests', saveIntervalMs, () => issues.saveIdlePulls()),
+    every('checking the GitHub login', loginRetryIntervalMs, async () => {
+      // Tasks wait for this PC until a GitHub request succeeds again, so make one.
+      if (findLoginProblem(settings.login)?.code === 'token-rejected') await checkToken(context.env);
     }),
   ];
   return {
-    deliver: (delivery) => spawn('handling a webhook', () => watcher.deliver(delivery)),
+    deliver: (delivery) => spawn('handling a webhook', () => watcher.handleWebhook(delivery)),
     close: () => {
       unsubscribe();
-      for (const stop of looks) stop();
+      for (const stop of stopFunctions) stop();
       watcher.close();
     },
-    freeAt: () => client?.freeAt() ?? clock.now(),
-    here: (key) => hereJson(watcher.status(key)),
+    freeAt: () => client?.nextRequestAt() ?? clock.now(),
+    localStatus: (key) => localStatusJson(watcher.status(key)),
     rateLimit: () => {
       const { rateLimit } = watcher;
-      return rateLimit && { ...rateLimit, resetAt: iso(rateLimit.resetAt) };
+      return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };
     },
-    prepare: ({ repo, ...asked }, known) =>
+    prepare: ({ repo, ...watchOptions }, existing) =>
       withControlErrors(async () => {
-        if (!settings.login.isThere) throw new ControlError('forge', noLogin);
+        if (!settings.login.isAvailable) throw new ControlError('forge', noLoginMessage);
         requireAgent(service);
         const [owner = '', name = ''] = repo.split('/');
-        return prepareWatch(createOctokit(settings), { owner, name, ...asked }, known);
+        return prepareWatch(createOctokit(settings), { owner, name, ...watchOptions }, existing);
       }),
     submitBacklog: (watch) =>
       withControlErrors(async () => {
@@ -131,16 +139,16 @@ export function startWatching(
         const notes = [];
         const octokit = createOctokit(settings);
         const blocked = new BlockedClient(octokit);
-        for (const { issue, trigger } of await backlogOf(octokit, watch)) {
+        for (const { issue, trigger } of await fetchBacklog(octokit, watch)) {
           const blockers =
             'refused' in trigger ? [] : await blocked.blockers(watch, issue, (key) => issues.rounds(key));
           if (blockers.length > 0) {
-            await blocked.say(watch, issue, blockers);
-            notes.push(`#${issue} ${waitText(blockers)}`);
+            await blocked.updateProgressComment(watch, issue, blockers);
+            notes.push(`#${issue} ${formatBlockers(blockers)}`);
             continue;
           }
           const result: SubmitOutcome =
-            'refused' in trigger ? trigger : await issues.submit(watch, trigger).catch(refusedBy);
+            'refused' in trigger ? trigger : await issues.submit(watch, trigger).catch(toRefusal);
           if ('task' in result) backlog.push({ issue, task: result.task });
           else if (result.isFull) {
             notes.push(`#${issue} and what comes after it: ${result.refused}; then run this command again`);
@@ -152,38 +160,39 @@ export function startWatching(
   };
 }
 
-/** Looks now, and then regularly. Returns a function that ends it. */
-function lookRegularly(name: string, everyMs: number, look: () => Promise<void>): () => void {
-  const turn = (): Promise<void> =>
-    look().catch((error: unknown) => {
-      // If GitHub does not answer, the next turn comes soon.
+/** Runs `poll` now and then at every interval. Returns a function that stops polling. */
+function startPolling(name: string, intervalMs: number, poll: () => Promise<void>): () => void {
+  const pollOnce = (): Promise<void> =>
+    poll().catch((error: unknown) => {
+      // Ignore GitHub errors: the next poll retries soon.
       if (!(error instanceof ForgeError)) throw error;
     });
-  spawn(name, turn);
-  return every(name, everyMs, turn);
+  spawn(name, pollOnce);
+  return every(name, intervalMs, pollOnce);
 }
 
-const noLogin =
+const noLoginMessage =
   'this PC has no GitHub login: set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
 
-/** Gives a watch the repository's present name and id. Returns false if the mesh cannot watch that name. */
+/** Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch that name. */
 async function renewWatch(service: PeerService, key: WatchKey, { owner, name, id }: Watch): Promise<boolean> {
   const watches = new Map(
     service
       .view()
       .watches()
-      .map((one) => [one.key, one.watch]),
+      .map((entry) => [entry.key, entry.watch]),
   );
-  // People may have changed or ended it while GitHub was asked.
-  const known = watches.get(key);
-  if (known === undefined) return true;
-  const present = { ...known, owner, name, id };
-  const to = watchKeyOf(present);
-  if (to === key) return isWatched(await service.command({ type: 'watch', watch: present }));
-  // The first version keeps new fields only if they are small. Without its former name, older events must start nothing.
-  const isShort = (known.base ?? '').length + key.length <= Limits.watchBase;
-  const past = isShort ? { formerly: key } : { since: wallMs(Date.now()) };
-  const watch = { ...present, ...watches.get(to), ...past };
+  // A user may have changed or removed the watch during the GitHub request.
+  const existing = watches.get(key);
+  if (existing === undefined) return true;
+  const current = { ...existing, owner, name, id };
+  const newKey = watchKeyOf(current);
+  if (newKey === key) return isWatched(await service.command({ type: 'watch', watch: current }));
+  // The first version of issue-mesh stores unknown fields only if they are small. If the former name does not fit, set
+  // `since` instead, so older events start no work.
+  const fitsFormerName = (existing.base ?? '').length + key.length <= Limits.watchBase;
+  const historyFields = fitsFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
+  const watch = { ...current, ...watches.get(newKey), ...historyFields };
   if (!isWatched(await service.command({ type: 'watch', watch }))) return false;
   await service.command({ type: 'unwatch', key });
   return true;
@@ -191,37 +200,37 @@ async function renewWatch(service: PeerService, key: WatchKey, { owner, name, id
 
 const isWatched = ({ type }: Reply): boolean => type === 'watched';
 
-/** @throws ControlError if no PC can run an agent: every labelled issue would wait for one. */
+/** @throws ControlError if no PC can run an agent, because every labelled issue would then wait for one. */
 function requireAgent(service: PeerService): void {
   const peers = service.view().peers();
   if (peers.some(({ advert }) => advert.executor !== null)) return;
   throw new ControlError('conflict', 'no PC of the mesh can run an agent: `peer doctor` says what is missing');
 }
 
-/** Returns a problem with one issue, so that the others are still submitted. */
-function refusedBy(error: unknown): { readonly refused: string } {
+/** Converts a GitHub error for one issue into a refusal, so the remaining issues are still submitted. */
+function toRefusal(error: unknown): { readonly refused: string } {
   if (error instanceof ForgeError) return { refused: error.message };
   throw error;
 }
 
-/** Passes on a problem with GitHub as an error of the control API. */
-async function withControlErrors<T>(ask: () => Promise<T>): Promise<T> {
+/** Rethrows GitHub errors as control API errors. */
+async function withControlErrors<T>(operation: () => Promise<T>): Promise<T> {
   try {
-    return await ask();
+    return await operation();
   } catch (error) {
     throw error instanceof ForgeError ? new ControlError('forge', error.message) : error;
   }
 }
 
-function hereJson(status: ReturnType<Watcher['status']>): WatchJson['here'] {
+function localStatusJson(status: ReturnType<Watcher['status']>): WatchJson['here'] {
   if (status === null) return null;
   const { lastLookAt, problem, refusals, mergeProblem } = status;
   return {
-    lastLookAt: lastLookAt && iso(lastLookAt),
+    lastLookAt: lastLookAt && toIsoString(lastLookAt),
     problem,
     ...(mergeProblem !== null && { mergeProblem }),
-    refused: refusals.map((refusal) => ({ ...refusal, at: iso(refusal.at) })),
+    refused: refusals.map((refusal) => ({ ...refusal, at: toIsoString(refusal.at) })),
   };
 }
 
-const iso = (at: WallMs): string => new Date(at).toISOString();
+const toIsoString = (at: WallMs): string => new Date(at).toISOString();

@@ -1,9 +1,12 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readPlainFile } from '../../base/files/plain-file.ts';
+import { readRegularFile } from '../../base/files/plain-file.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 
-/** A clone's `.git`, read as files: git never runs in a clone that an agent could write. */
+/**
+ * A clone's HEAD. This module reads `.git` as plain files, because git must never run in a clone that an agent could
+ * write to.
+ */
 
 export interface Head {
   /** Null if HEAD is detached. */
@@ -13,7 +16,7 @@ export interface Head {
 }
 
 export interface Tip {
-  /** As a person says it: "the branch `fix`". */
+  /** A description for users, such as "the branch `fix`". */
   readonly name: string;
   readonly commit: CommitId;
   readonly isStash: boolean;
@@ -21,7 +24,7 @@ export interface Tip {
 
 const noHead: Head = { branch: null, commit: null };
 
-/** Whether there is a repository at all, and not a link or a file in its place. */
+/** Whether `.git` is a real directory, and not a symlink, a file or missing. */
 export async function hasRepository(clone: string): Promise<boolean> {
   return (await lstat(join(clone, '.git')).catch(() => null))?.isDirectory() ?? false;
 }
@@ -29,111 +32,115 @@ export async function hasRepository(clone: string): Promise<boolean> {
 export async function readHead(clone: string): Promise<Head> {
   if (!(await hasRepository(clone))) return noHead;
   const gitDir = join(clone, '.git');
-  return resolved(await read(join(gitDir, 'HEAD')), gitDir);
+  return resolveHead(await readOrEmpty(join(gitDir, 'HEAD')), gitDir);
 }
 
-async function resolved(text: string, gitDir: string): Promise<Head> {
+async function resolveHead(text: string, gitDir: string): Promise<Head> {
   const head = text.trim();
   const branch = /^ref: refs\/heads\/([^\0-\x20~^:?*[\\\x7f]+)$/.exec(head)?.[1];
   if (branch === undefined) return { branch: null, commit: commitOrNull(head) };
   if (branch.split('/').includes('..')) return noHead;
-  const loose = commitOrNull((await read(join(gitDir, 'refs', 'heads', branch))).trim());
-  return { branch, commit: loose ?? (await packedRefs(gitDir)).get(`refs/heads/${branch}`) ?? null };
+  const loose = commitOrNull((await readOrEmpty(join(gitDir, 'refs', 'heads', branch))).trim());
+  return { branch, commit: loose ?? (await readPackedRefs(gitDir)).get(`refs/heads/${branch}`) ?? null };
 }
 
 /**
- * Places where the agent may have left work that is not in its files: branches, tags, the latest stash, and commits
- * that a detached HEAD has left behind.
+ * Lists the places where the agent may have left work outside its working tree: branches, tags, the latest stash, and
+ * commits abandoned on a detached HEAD.
  */
 export async function readTips(clone: string): Promise<readonly Tip[]> {
   if (!(await hasRepository(clone))) return [];
   const gitDir = join(clone, '.git');
-  const refs = new Map(await packedRefs(gitDir));
+  const refs = new Map(await readPackedRefs(gitDir));
   for (const name of await readdir(join(gitDir, 'refs'), { recursive: true }).catch(() => [])) {
-    const commit = commitOrNull((await read(join(gitDir, 'refs', name))).trim());
+    const commit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', name))).trim());
     if (commit !== null) refs.set(`refs/${name}`, commit);
   }
   const tips = [...refs].flatMap(([ref, commit]) => {
     const [, kind, name] = /^refs\/(heads|tags|stash)\/?(.*)$/s.exec(ref) ?? [];
-    return kind === undefined ? [] : [{ name: nameOf(kind, name ?? ''), commit, isStash: kind === 'stash' }];
+    return kind === undefined ? [] : [{ name: describeRef(kind, name ?? ''), commit, isStash: kind === 'stash' }];
   });
-  return [...tips, ...(await leftBehind(gitDir))];
+  return [...tips, ...(await readAbandonedCommits(gitDir))];
 }
 
-const nameOf = (kind: string, name: string): string =>
+const describeRef = (kind: string, name: string): string =>
   kind === 'stash' ? 'the stash' : `the ${kind === 'heads' ? 'branch' : 'tag'} \`${name}\``;
 
 /**
- * Reads the log of HEAD, whose lines are `<from> <to> <who> <when>\tcheckout: moving from X to Y`. X is a commit's id
- * if HEAD was detached.
+ * Finds commits abandoned on a detached HEAD. Parses the reflog, whose lines are `<from> <to> <who> <when>\tcheckout:
+ * moving from X to Y`. X is a commit id if HEAD was detached.
  */
-async function leftBehind(gitDir: string): Promise<readonly Tip[]> {
-  const log = await read(join(gitDir, 'logs', 'HEAD'));
-  const left = [...log.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxLeftBehind);
-  return left.flatMap(([, id = '']) => {
+async function readAbandonedCommits(gitDir: string): Promise<readonly Tip[]> {
+  const reflog = await readOrEmpty(join(gitDir, 'logs', 'HEAD'));
+  const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxAbandonedCommits);
+  return checkouts.flatMap(([, id = '']) => {
     const commit = commitOrNull(id);
     return commit === null ? [] : [{ name: `the commit ${id.slice(0, 10)}`, commit, isStash: false }];
   });
 }
 
-const maxLeftBehind = 20;
+const maxAbandonedCommits = 20;
 
 /**
- * Whether HEAD moved from one commit to the other only by `git commit`, perhaps with `--amend`. The index is then still
- * based on the first one.
+ * Whether HEAD moved from `from` to `to` only through `git commit`, with or without `--amend`. If so, the index is
+ * still based on `from`.
  */
 export async function hasOnlyCommitted(clone: string, from: CommitId, to: CommitId): Promise<boolean> {
-  const log = await read(join(clone, '.git', 'logs', 'HEAD'));
-  let at: string = to;
-  for (const [, before, after, action] of [...log.matchAll(/^(\w+) (\w+) .*\t(\w+)/gm)].reverse()) {
-    if (at === from) return true;
+  const reflog = await readOrEmpty(join(clone, '.git', 'logs', 'HEAD'));
+  let current: string = to;
+  for (const [, before, after, action] of [...reflog.matchAll(/^(\w+) (\w+) .*\t(\w+)/gm)].reverse()) {
+    if (current === from) return true;
     if (before === after) continue;
-    if (after !== at || before === undefined || action !== 'commit') return false;
-    at = before;
+    if (after !== current || before === undefined || action !== 'commit') return false;
+    current = before;
   }
-  return at === from;
+  return current === from;
 }
 
 export interface Worktree {
   readonly folder: string;
-  /** Null if it cannot be read. */
+  /** Null if the worktree's HEAD cannot be read. */
   readonly commit: CommitId | null;
 }
 
-/** The folders of `git worktree add` that are still there. */
+/** Lists the worktrees from `git worktree add` that still exist. */
 export async function readWorktrees(clone: string): Promise<readonly Worktree[]> {
   if (!(await hasRepository(clone))) return [];
   const gitDir = join(clone, '.git');
   const names = await readdir(join(gitDir, 'worktrees')).catch(() => []);
-  const found = await Promise.all(
+  const worktrees = await Promise.all(
     names.map(async (name) => {
-      const link = (await read(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
-      if (link === '' || !(await isThere(link))) return [];
-      const { commit } = await resolved(await read(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
+      const link = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
+      if (link === '' || !(await exists(link))) return [];
+      const { commit } = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
       return [{ folder: dirname(link), commit }];
     }),
   );
-  return found.flat();
+  return worktrees.flat();
 }
 
-/** Whether a repository is as it was cloned from somewhere: its last commit is one that a remote has. */
-export async function isDownload(folder: string): Promise<boolean> {
+/** Whether a repository is a clone without local commits: its HEAD equals a remote-tracking ref. */
+export async function isPristineClone(folder: string): Promise<boolean> {
   const { commit } = await readHead(folder);
   if (commit === null) return false;
   const gitDir = join(folder, '.git');
-  const packed = [...(await packedRefs(gitDir))].flatMap(([ref, id]) => (ref.startsWith('refs/remotes/') ? [id] : []));
+  const packed = [...(await readPackedRefs(gitDir))].flatMap(([ref, id]) =>
+    ref.startsWith('refs/remotes/') ? [id] : [],
+  );
   if (packed.includes(commit)) return true;
   const remotes = join(gitDir, 'refs', 'remotes');
   const names = await readdir(remotes, { recursive: true }).catch(() => []);
-  return (await Promise.all(names.map((name) => read(join(remotes, name))))).some((text) => text.trim() === commit);
+  return (await Promise.all(names.map((name) => readOrEmpty(join(remotes, name))))).some(
+    (text) => text.trim() === commit,
+  );
 }
 
-const isThere = async (path: string): Promise<boolean> => (await lstat(path).catch(() => null)) !== null;
+const exists = async (path: string): Promise<boolean> => (await lstat(path).catch(() => null)) !== null;
 
-/** Whether the agent has run `git fetch` or `git pull`. The peer's own fetches do not leave this file. */
-export const hasFetched = (clone: string): Promise<boolean> => isThere(join(clone, '.git', 'FETCH_HEAD'));
+/** Whether the agent has run `git fetch` or `git pull`. The peer's own fetches do not write FETCH_HEAD. */
+export const hasFetched = (clone: string): Promise<boolean> => exists(join(clone, '.git', 'FETCH_HEAD'));
 
-/** Operations that the agent may not have finished, each with the path in `.git` that shows it. */
+/** Operations that the agent may have left unfinished, each with the path in `.git` that indicates it. */
 const operations = [
   ['rebase', 'rebase-merge'],
   ['am', 'rebase-apply/applying'],
@@ -146,13 +153,13 @@ export type GitOperation = (typeof operations)[number][0];
 export async function readOperation(clone: string): Promise<GitOperation | null> {
   if (!(await hasRepository(clone))) return null;
   for (const [operation, path] of operations) {
-    if (await isThere(join(clone, '.git', path))) return operation;
+    if (await exists(join(clone, '.git', path))) return operation;
   }
   return null;
 }
 
-async function packedRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {
-  const lines = (await read(join(gitDir, 'packed-refs'))).split('\n');
+async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {
+  const lines = (await readOrEmpty(join(gitDir, 'packed-refs'))).split('\n');
   return new Map(
     lines.flatMap((line) => {
       const space = line.indexOf(' ');
@@ -162,9 +169,9 @@ async function packedRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>
   );
 }
 
-/** Far more than any HEAD or list of refs that matters. */
+/** Far larger than any legitimate HEAD or list of refs. */
 const maxRefBytes = 4 * 1024 * 1024;
 
-const read = async (path: string): Promise<string> => (await readPlainFile(path, maxRefBytes)) ?? '';
+const readOrEmpty = async (path: string): Promise<string> => (await readRegularFile(path, maxRefBytes)) ?? '';
 
 const commitOrNull = (text: string): CommitId | null => commitIdSchema.safeParse(text).data ?? null;

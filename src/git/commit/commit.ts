@@ -1,63 +1,63 @@
-import { harmless, harmlessLine } from '../../base/harmless.ts';
+import { sanitizeForForge, sanitizeLineForForge } from '../../base/harmless.ts';
 import { clip } from '../../base/lines.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { line } from '../git-answers.ts';
-import { signOffOf, withoutSignOff } from './sign-off.ts';
+import { gitOutput } from '../git-answers.ts';
+import { formatSignOff, stripSignOff } from './sign-off.ts';
 
-/** If signing takes longer, a program waits for a password. */
-const signMs = 10_000;
+/** If signing takes longer, the signing tool is probably waiting for a passphrase. */
+const signTimeoutMs = 10_000;
 
 export interface GitIdentity {
   readonly name: string;
   readonly email: string;
-  /** Options for git, if the person signs commits. */
+  /** Options for git, if the user signs commits. */
   readonly signing?: readonly string[];
-  /** The person signs commits, but git cannot do it without them. */
+  /** Set if the user signs commits, but git cannot sign without their interaction. */
   readonly isUnsigned?: true;
-  /** The person lets the peer sign off commits in their name. */
+  /** Set if the user allows the peer to add `Signed-off-by` in their name. */
   readonly signsOff?: true;
 }
 
-/** The author if the person has not set a name and address in git. */
+/** The fallback author, used if the user has no name and email in git. */
 export const meshIdentity: GitIdentity = { name: 'issue-mesh', email: 'issue-mesh@localhost' };
 
-/** Claude Code credits itself like this in its commits. GitHub shows it beside the author. */
+/** The co-author that Claude Code adds to its commits. GitHub shows it next to the author. */
 export const claudeIdentity: GitIdentity = { name: 'Claude', email: 'noreply@anthropic.com' };
-/** So does Codex. */
+/** The co-author that Codex adds to its commits. */
 export const codexIdentity: GitIdentity = { name: 'Codex', email: 'noreply@openai.com' };
-const credit = ({ name, email }: GitIdentity): string => `Co-authored-by: ${name} <${email}>`;
-const ownCredits = [claudeIdentity, codexIdentity].map(credit).join('|');
-const ownCredit = new RegExp(`^[ \\t]*(?:${ownCredits})[ \\t]*$\\n?`, 'gim');
+const formatCoAuthor = ({ name, email }: GitIdentity): string => `Co-authored-by: ${name} <${email}>`;
+const agentCoAuthors = [claudeIdentity, codexIdentity].map(formatCoAuthor).join('|');
+const agentCoAuthorPattern = new RegExp(`^[ \\t]*(?:${agentCoAuthors})[ \\t]*$\\n?`, 'gim');
 
 /** The `Mesh-Review` trailer: `codex 2`, or `codex failed`. */
 export interface ReviewTrailer {
   /** The name of the reviewer's executor. */
   readonly by: string;
-  /** How many mistakes it found. Null if the review failed. */
+  /** The number of problems that the reviewer found. Null if the review failed. */
   readonly remarks: number | null;
 }
 
-/** What the trailers and the author of a published commit say. */
-export interface Signature {
+/** The author and the trailer values of a published commit. */
+export interface CommitMetadata {
   readonly title: string;
   readonly task: TaskId;
   readonly attempt: number;
   /** See `eventOf`. */
   readonly event: string;
-  /** Whether the repository's tests pass; null if they did not run. */
+  /** Whether the repository's tests passed. Null if they did not run. */
   readonly verified: boolean | null;
-  /** Null if nobody was asked for one. */
+  /** Null if no review was requested. */
   readonly review: ReviewTrailer | null;
-  /** Author and committer, whatever the agent's own commits say. */
+  /** The author and committer. Overrides those of the agent's own commits. */
   readonly identity: GitIdentity;
-  /** The agent, if it is credited. */
+  /** The agent to credit as co-author, if any. */
   readonly coAuthor: GitIdentity | null;
 }
 
 export interface NewCommit {
   readonly message: string;
-  /** Come last, after those that the message has. */
+  /** Appended after the message's existing trailers. */
   readonly trailers: readonly string[];
   readonly tree: string;
   readonly parents: readonly string[];
@@ -72,77 +72,89 @@ export async function commitTree(
   const author = { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email };
   const committer = { GIT_COMMITTER_NAME: name, GIT_COMMITTER_EMAIL: email };
   const env = { ...options.env, ...author, ...committer };
-  // Otherwise git would remove lines that begin with `#`, such as headings.
+  // Change the comment character, or git would remove lines that begin with `#`, such as headings.
   const noComments = ['-c', 'core.commentChar=\u0001'];
-  const added = [...trailers, ...(signsOff ? [signOffOf(identity)] : [])].map((one) => `--trailer=${one}`);
-  const adding = [...noComments, 'interpret-trailers', '--no-divider', ...added];
-  const input = (await git(adding, { ...options, input: `${withoutSignOff(message, identity)}\n` })).stdout;
-  const create = async (before: readonly string[], flags: readonly string[], timeoutMs = options.timeoutMs) => {
-    const args = [...before, 'commit-tree', ...flags, tree, ...parents.flatMap((parent) => ['-p', parent])];
-    return commitIdSchema.parse(await line(args, { ...options, input: `${input}\n`, env, timeoutMs }));
+  const trailerArgs = [...trailers, ...(signsOff ? [formatSignOff(identity)] : [])].map(
+    (trailer) => `--trailer=${trailer}`,
+  );
+  const interpretArgs = [...noComments, 'interpret-trailers', '--no-divider', ...trailerArgs];
+  const input = (await git(interpretArgs, { ...options, input: `${stripSignOff(message, identity)}\n` })).stdout;
+  const createCommit = async (
+    globalArgs: readonly string[],
+    flags: readonly string[],
+    timeoutMs = options.timeoutMs,
+  ) => {
+    const args = [...globalArgs, 'commit-tree', ...flags, tree, ...parents.flatMap((parent) => ['-p', parent])];
+    return commitIdSchema.parse(await gitOutput(args, { ...options, input: `${input}\n`, env, timeoutMs }));
   };
   try {
-    if (signing !== undefined) return await create(signing, ['-S'], signMs);
+    if (signing !== undefined) return await createCommit(signing, ['-S'], signTimeoutMs);
   } catch (error) {
-    // The work is worth more than its signature.
+    // Fall back to an unsigned commit rather than lose the work.
     if (!(error instanceof GitError) || options.signal?.aborted) throw error;
   }
-  return create([], []);
+  return createCommit([], []);
 }
 
 /**
- * The message for all of the work. If the agent made one commit, its message stays. Otherwise the task's title comes
- * first, then the messages of the agent's commits, as in a squash merge on GitHub.
+ * Builds one commit message for all of the work. If the agent made a single commit, keeps its message. Otherwise uses
+ * the task's title followed by the agent's messages, like a squash merge on GitHub.
  */
-export function messageFor(title: string, said: readonly string[]): string {
-  const subject = harmlessLine(title, 200);
-  // A checkpoint that this work continues from may begin with the title.
-  const words = said
-    .map((text) => `${withoutTrailers(text)}\n\n`)
+export function buildCommitMessage(title: string, agentMessages: readonly string[]): string {
+  const subject = sanitizeLineForForge(title, 200);
+  // Strip a leading title: the message of a resumed checkpoint may begin with it.
+  const bodies = agentMessages
+    .map((text) => `${stripMeshTrailers(text)}\n\n`)
     .map((text) => (text.startsWith(`${subject}\n\n`) ? text.slice(subject.length) : text).trim())
     .filter((text) => text !== '');
-  return clip([...(words.length === 1 ? [] : [subject]), ...words].join('\n\n'), 64 * 1024);
+  return clip([...(bodies.length === 1 ? [] : [subject]), ...bodies].join('\n\n'), 64 * 1024);
 }
 
-/** For a commit below the last one, which alone has the mesh's own trailers. */
-export const creditTo = (coAuthor: GitIdentity | null): readonly string[] =>
-  coAuthor === null ? [] : [credit(coAuthor)];
+/**
+ * Returns the co-author trailer. Earlier commits get only this trailer, and the last commit also gets the mesh's
+ * trailers.
+ */
+export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
+  coAuthor === null ? [] : [formatCoAuthor(coAuthor)];
 
-export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }: Signature): readonly string[] => [
+export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }: CommitMetadata): readonly string[] => [
   `Mesh-Task: ${task}`,
   `Mesh-Attempt: ${attempt}`,
   `Mesh-Event: ${event}`,
   ...(verified === null ? [] : [`Mesh-Verify: ${verified ? 'passed' : 'failed'}`]),
   ...(review === null ? [] : [`Mesh-Review: ${review.by} ${review.remarks ?? 'failed'}`]),
-  ...creditTo(coAuthor),
+  ...coAuthorTrailers(coAuthor),
 ];
 
-/** Whether the message of a commit says that it is this task's work, or that of a duplicate of it. */
-export const isWorkOf = ({ task, event }: Pick<Signature, 'task' | 'event'>, message: string): boolean =>
+/** Whether a commit message's trailers mark it as the work of this task or of a duplicate task. */
+export const isWorkOf = ({ task, event }: Pick<CommitMetadata, 'task' | 'event'>, message: string): boolean =>
   message.split(/\r?\n/).some((line) => line === `Mesh-Task: ${task}` || line === `Mesh-Event: ${event}`);
 
 export const readMessage = (commit: CommitId, options: GitOptions): Promise<string> =>
-  line(['log', '-1', '--format=%B', commit], options);
+  gitOutput(['log', '-1', '--format=%B', commit], options);
 
-/** Removes the mesh's trailers, which do not apply to the next commit. The agent may also have invented some. */
-export const withoutTrailers = (message: string): string =>
-  harmless(
+/** Removes the mesh's trailers, which do not apply to the next commit. The agent may also have forged some. */
+export const stripMeshTrailers = (message: string): string =>
+  sanitizeForForge(
     message
-      .replaceAll(ownCredit, '')
+      .replaceAll(agentCoAuthorPattern, '')
       .replaceAll(/^[ \t]*Mesh-[a-z-]+[ \t]*:.*$\n?/gim, '')
       .trim(),
   );
 
-/** What a signature says about the quality of the work. */
-export type Checks = Pick<Signature, 'verified' | 'review'>;
+/** The test and review results that a commit's trailers record. */
+export type CommitChecks = Pick<CommitMetadata, 'verified' | 'review'>;
 
-/** Use it only for commits that the mesh made, because an agent's commit could claim anything. */
-export async function readChecks(commit: CommitId, options: GitOptions): Promise<Checks> {
-  const trailer = (key: string): Promise<string> =>
-    line(['log', '-1', `--format=%(trailers:key=${key},valueonly)`, commit], options);
+/**
+ * Reads the test and review trailers. Use only on commits that the mesh made, because an agent's commit could claim
+ * anything.
+ */
+export async function readChecks(commit: CommitId, options: GitOptions): Promise<CommitChecks> {
+  const readTrailer = (key: string): Promise<string> =>
+    gitOutput(['log', '-1', `--format=%(trailers:key=${key},valueonly)`, commit], options);
   return {
-    verified: parseVerified(await trailer('Mesh-Verify')),
-    review: parseReview(await trailer('Mesh-Review')),
+    verified: parseVerified(await readTrailer('Mesh-Verify')),
+    review: parseReview(await readTrailer('Mesh-Review')),
   };
 }
 

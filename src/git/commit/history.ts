@@ -1,35 +1,38 @@
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../git.ts';
-import { holds, line, separated } from '../git-answers.ts';
+import { gitOutput, gitSucceeds, splitNul } from '../git-answers.ts';
 import { findLeaks } from './checks/leaks.ts';
-import { largeFiles } from './checks/lfs.ts';
-import { commitTree, creditTo, messageFor, trailersOf } from './commit.ts';
-import { importObjects, inPublish, type WorkRequest } from './import.ts';
-import { ownChanges } from './staging/index-files.ts';
+import { findLargeFiles } from './checks/lfs.ts';
+import { buildCommitMessage, coAuthorTrailers, commitTree, trailersOf } from './commit.ts';
+import { importObjects, publishGitOptions, type WorkRequest } from './import.ts';
+import { pathsChangedFromAllParents } from './staging/index-files.ts';
 import type { BranchHistory, SnapshotRequest, Work } from './work.ts';
 import { changedWorkflows } from './workflows.ts';
 
-/** More than any agent makes. With more, the agent has merged commits that the remote repository does not have. */
-const mostCommits = 100;
+/**
+ * More commits than any agent makes. A longer history means that the agent merged commits that the remote repository
+ * does not have.
+ */
+const maxCommits = 100;
 
 type HistoryRequest = Pick<WorkRequest, 'base' | 'start' | 'merged' | 'mirrorDir' | 'signal'>;
 
-export const withoutCommits = ({ base, merged }: Pick<HistoryRequest, 'base' | 'merged'>): BranchHistory => ({
-  own: [],
+export const emptyHistory = ({ base, merged }: Pick<HistoryRequest, 'base' | 'merged'>): BranchHistory => ({
+  agentCommits: [],
   parents: merged === null ? [base] : [base, merged],
 });
 
-/** Whether the commit contains the base, or the same changes after a rebase. */
+/** Whether the commit contains the base, or equivalent patches after a rebase. */
 export async function hasBase(base: CommitId, commit: CommitId, options: GitOptions): Promise<boolean> {
-  if (await contains(commit, base, options)) return true;
-  const missing = ['rev-list', '-1', '--no-merges', '--cherry-pick', '--right-only', `${commit}...${base}`];
-  return (await line(missing, options)) === '';
+  if (await containsCommit(commit, base, options)) return true;
+  const missingPatchesArgs = ['rev-list', '-1', '--no-merges', '--cherry-pick', '--right-only', `${commit}...${base}`];
+  return (await gitOutput(missingPatchesArgs, options)) === '';
 }
 
-const contains = (commit: CommitId, other: CommitId, options: GitOptions): Promise<boolean> =>
-  holds(['merge-base', '--is-ancestor', other, commit], options);
+const containsCommit = (commit: CommitId, other: CommitId, options: GitOptions): Promise<boolean> =>
+  gitSucceeds(['merge-base', '--is-ancestor', other, commit], options);
 
-/** Reads the history of `head`, which has the base: see `hasBase`. */
+/** Reads the history of `head`, which must satisfy `hasBase`. */
 export async function readHistory(
   request: HistoryRequest,
   head: CommitId,
@@ -37,22 +40,24 @@ export async function readHistory(
 ): Promise<BranchHistory> {
   const { base, merged } = request;
   const input = [head, ...[base, ...(await remoteTips(request))].map((tip) => `^${tip}`), ''].join('\n');
-  const order = ['--topo-order', '--reverse', `--max-count=${mostCommits + 1}`];
-  const log = ['log', '-z', ...order, '--boundary', '--format=%m%H %P%n%B', '--stdin'];
-  const commits = separated((await git(log, { ...options, input })).stdout).map(parsed);
-  const own = commits.filter(({ isOwn }) => isOwn);
-  if (own.length > mostCommits) return withoutCommits(request);
-  const others = own.length === 0 ? [head] : commits.flatMap(({ id, isOwn }) => (isOwn ? [] : [id]));
-  const all = [base, ...others, ...(merged === null ? [] : [merged])];
-  const tips = (await line(['merge-base', '--independent', ...all], options)).split('\n');
+  const orderArgs = ['--topo-order', '--reverse', `--max-count=${maxCommits + 1}`];
+  const logArgs = ['log', '-z', ...orderArgs, '--boundary', '--format=%m%H %P%n%B', '--stdin'];
+  const commits = splitNul((await git(logArgs, { ...options, input })).stdout).map(parseLogEntry);
+  const agentCommits = commits.filter(({ isOwn }) => isOwn);
+  if (agentCommits.length > maxCommits) return emptyHistory(request);
+  const remoteCommits = agentCommits.length === 0 ? [head] : commits.flatMap(({ id, isOwn }) => (isOwn ? [] : [id]));
+  const candidates = [base, ...remoteCommits, ...(merged === null ? [] : [merged])];
+  const tips = (await gitOutput(['merge-base', '--independent', ...candidates], options)).split('\n');
   const parents = tips.filter((tip) => tip !== base).map((tip) => commitIdSchema.parse(tip));
-  // A rebase has replaced the base, and what the peer has merged is only in the files. Such commits cannot stay.
-  const isWhole = (await contains(head, base, options)) && (merged === null || (await contains(head, merged, options)));
-  return { own: isWhole ? own : [], parents: [base, ...parents] };
+  // The agent's commits cannot be preserved if a rebase replaced the base, or if the peer's merge exists only in the
+  // files.
+  const isIntact =
+    (await containsCommit(head, base, options)) && (merged === null || (await containsCommit(head, merged, options)));
+  return { agentCommits: isIntact ? agentCommits : [], parents: [base, ...parents] };
 }
 
-/** `-` marks a commit of the remote repository. */
-function parsed(entry: string) {
+/** Parses one `git log --boundary` entry. `-` marks a commit that the remote repository has. */
+function parseLogEntry(entry: string) {
   const [, mark, ids = '', message = ''] = /^(.)(.*)\n([\s\S]*)$/.exec(entry) ?? [];
   const [id, ...parents] = ids.trim().split(' ');
   return {
@@ -63,64 +68,77 @@ function parsed(entry: string) {
   };
 }
 
-/** Leaves out branches with the saved work that the attempt continues: an earlier attempt may have pushed it. */
+/**
+ * Lists the remote's branch and tag tips. Omits those that contain the resumed checkpoint, because an earlier attempt
+ * may have pushed it.
+ */
 async function remoteTips({ base, start, mirrorDir: gitDir, signal }: HistoryRequest): Promise<readonly string[]> {
-  const isPublished = start !== base && (await holds(['cat-file', '-e', start], { gitDir, signal }));
-  const others = isPublished ? [`--no-contains=${start}`] : [];
-  const refs = ['for-each-ref', '--format=%(objectname)', ...others, 'refs/heads', 'refs/tags'];
-  return (await line(refs, { gitDir, signal })).split('\n').filter((id) => id !== '');
+  const isPublished = start !== base && (await gitSucceeds(['cat-file', '-e', start], { gitDir, signal }));
+  const excludeArgs = isPublished ? [`--no-contains=${start}`] : [];
+  const refArgs = ['for-each-ref', '--format=%(objectname)', ...excludeArgs, 'refs/heads', 'refs/tags'];
+  return (await gitOutput(refArgs, { gitDir, signal })).split('\n').filter((id) => id !== '');
 }
 
 /**
- * Creates the agent's commits again, with the peer as their author. The last one gets the files of `squashed`, the same
- * work as one commit. Returns null if only that can be published.
+ * Recreates the agent's commits with the peer's identity as author. The last commit gets the tree of `squashed`, which
+ * is the same work as a single commit. Returns null if only `squashed` can be published.
  */
-export async function keepCommits(request: SnapshotRequest, work: Work, squashed: CommitId): Promise<CommitId | null> {
+export async function preserveCommits(
+  request: SnapshotRequest,
+  work: Work,
+  squashed: CommitId,
+): Promise<CommitId | null> {
   const { parents } = work.history;
-  if (!(await canStay(request, work, squashed))) return null;
-  const commit = await recreate(request, work, squashed);
-  // The agent may have removed a secret or a large file in a later commit.
+  if (!(await canPreserveCommits(request, work, squashed))) return null;
+  const commit = await recreateCommits(request, work, squashed);
+  // Check the whole history: the agent may have added a secret or a large file and removed it in a later commit.
   const { publishDir: gitDir, lent, signal } = request;
-  const leaks = await findLeaks({ gitDir, commit, known: parents, lent, signal });
-  return leaks.length > 0 || (await largeFiles({ gitDir, commit, parents, signal })).length > 0 ? null : commit;
+  const leaks = await findLeaks({ gitDir, commit, remoteCommits: parents, lent, signal });
+  return leaks.length > 0 || (await findLargeFiles({ gitDir, commit, parents, signal })).length > 0 ? null : commit;
 }
 
-/** Whether the agent's commits change no file that is left out of `squashed`. */
-async function canStay(request: SnapshotRequest, { history, borrowed }: Work, squashed: CommitId): Promise<boolean> {
-  const { own, parents } = history;
-  const [first, ...others] = own;
-  if (first === undefined || (others.length === 0 && first.parents.length === 1)) return false;
-  // Somebody has continued saved work, which may have been unfinished.
-  if (own.slice(0, -1).some(({ message }) => /^Mesh-Task:/m.test(message))) return false;
-  const options = inPublish(request);
+/**
+ * Whether the agent's commits can be preserved. Among other conditions, they must touch no file that `squashed` omits.
+ */
+async function canPreserveCommits(
+  request: SnapshotRequest,
+  { history, cloneObjectsEnv }: Work,
+  squashed: CommitId,
+): Promise<boolean> {
+  const { agentCommits, parents } = history;
+  const [first, ...laterCommits] = agentCommits;
+  if (first === undefined || (laterCommits.length === 0 && first.parents.length === 1)) return false;
+  // The history contains a resumed checkpoint, which may be unfinished work.
+  if (agentCommits.slice(0, -1).some(({ message }) => /^Mesh-Task:/m.test(message))) return false;
+  const options = publishGitOptions(request);
   if (!request.allowWorkflows && (await changedWorkflows(parents, squashed, options)).length > 0) return false;
-  const published = new Set(await ownChanges(parents, squashed, options));
+  const published = new Set(await pathsChangedFromAllParents(parents, squashed, options));
   const args = ['diff-tree', '--stdin', '-r', '-c', '-z', '--name-only', '--no-renames', '--no-commit-id'];
-  const input = own.map(({ id }) => `${id}\n`).join('');
+  const input = agentCommits.map(({ id }) => `${id}\n`).join('');
   // For a merge commit, `-c` lists only the files that differ from all parents.
-  const changed = separated((await git(args, { ...options, env: borrowed, input })).stdout);
+  const changed = splitNul((await git(args, { ...options, env: cloneObjectsEnv, input })).stdout);
   return changed.every((path) => published.has(path));
 }
 
-async function recreate(request: SnapshotRequest, { tree, history, borrowed }: Work, squashed: CommitId) {
+async function recreateCommits(request: SnapshotRequest, { tree, history, cloneObjectsEnv }: Work, squashed: CommitId) {
   const { identity, coAuthor, title } = request;
-  const options = inPublish(request);
-  const names = history.own.map(({ id }) => `${id}^{tree}`);
-  await importObjects(request, [...names, ...history.parents.map((parent) => `^${parent}`)], borrowed);
-  const trees = (await line(['rev-parse', ...names], { ...options, env: borrowed })).split('\n');
-  const commits = history.own.map((commit, i) => ({ ...commit, tree: trees[i] ?? '' }));
-  // What the agent has not committed goes into its last commit, or into one more if that is a merge.
+  const options = publishGitOptions(request);
+  const treeRevisions = history.agentCommits.map(({ id }) => `${id}^{tree}`);
+  await importObjects(request, [...treeRevisions, ...history.parents.map((parent) => `^${parent}`)], cloneObjectsEnv);
+  const trees = (await gitOutput(['rev-parse', ...treeRevisions], { ...options, env: cloneObjectsEnv })).split('\n');
+  const commits = history.agentCommits.map((commit, i) => ({ ...commit, tree: trees[i] ?? '' }));
+  // Add uncommitted changes to the agent's last commit, or to an extra commit if the last one is a merge.
   const last = commits.at(-1);
   if (last !== undefined && (last.parents.length === 1 || last.tree === tree)) commits.splice(-1, 1, { ...last, tree });
   else commits.push({ id: squashed, parents: last === undefined ? [] : [last.id], message: '', tree });
-  const made = new Map<CommitId, CommitId>();
-  let top = squashed;
+  const newIdByOldId = new Map<CommitId, CommitId>();
+  let tip = squashed;
   for (const [i, commit] of commits.entries()) {
-    const message = messageFor(title, [commit.message]);
-    const trailers = i === commits.length - 1 ? trailersOf(request) : creditTo(coAuthor);
-    const parents = commit.parents.map((parent) => made.get(parent) ?? parent);
-    top = await commitTree(identity, { message, trailers, tree: commit.tree, parents }, options);
-    made.set(commit.id, top);
+    const message = buildCommitMessage(title, [commit.message]);
+    const trailers = i === commits.length - 1 ? trailersOf(request) : coAuthorTrailers(coAuthor);
+    const parents = commit.parents.map((parent) => newIdByOldId.get(parent) ?? parent);
+    tip = await commitTree(identity, { message, trailers, tree: commit.tree, parents }, options);
+    newIdByOldId.set(commit.id, tip);
   }
-  return top;
+  return tip;
 }

@@ -1,5 +1,5 @@
-/** As long as most secrets: one that is cut in two is found in the next piece. */
-const overlap = 64;
+/** Longer than most secrets, so a secret that is split across two chunks is found in the second. */
+const overlapChars = 64;
 
 interface ObjectHeader {
   readonly id: string;
@@ -8,45 +8,45 @@ interface ObjectHeader {
 }
 
 /**
- * Reads the output of `git cat-file --batch` as it arrives, so that a large file never is in memory as a whole. Each
- * byte becomes one character. The pieces of an object overlap a little.
+ * Streams the output of `git cat-file --batch`, so a large file is never fully in memory. Decodes bytes as latin1.
+ * Consecutive chunks of an object overlap slightly.
  */
 export class ObjectReader {
-  readonly #onPiece: (object: ObjectHeader, text: string) => void;
+  readonly #onChunk: (object: ObjectHeader, text: string) => void;
   #header = '';
   #object: ObjectHeader = { id: '', type: '' };
-  #leftBytes = 0;
-  #last = '';
+  #remainingBytes = 0;
+  #previousTail = '';
 
-  constructor(onPiece: (object: ObjectHeader, text: string) => void) {
-    this.#onPiece = onPiece;
+  constructor(onChunk: (object: ObjectHeader, text: string) => void) {
+    this.#onChunk = onChunk;
   }
 
   write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; )
-      at += this.#leftBytes === 0 ? this.#readHeader(bytes, at) : this.#readPiece(bytes, at);
+    for (let offset = 0; offset < bytes.length; )
+      offset += this.#remainingBytes === 0 ? this.#readHeader(bytes, offset) : this.#readChunk(bytes, offset);
   }
 
-  /** `<id> <type> <size>`, and a line end. Returns how many bytes were read. */
-  #readHeader(bytes: Buffer, at: number): number {
-    const end = bytes.indexOf('\n', at);
-    this.#header += bytes.toString('latin1', at, end < 0 ? bytes.length : end);
-    if (end < 0) return bytes.length - at;
+  /** Reads the header line `<id> <type> <size>`. Returns the number of bytes consumed. */
+  #readHeader(bytes: Buffer, offset: number): number {
+    const end = bytes.indexOf('\n', offset);
+    this.#header += bytes.toString('latin1', offset, end < 0 ? bytes.length : end);
+    if (end < 0) return bytes.length - offset;
     const [id = '', type = '', size = ''] = this.#header.split(' ');
     this.#object = { id, type };
     this.#header = '';
-    this.#last = '';
-    // The content ends with one more line end.
-    this.#leftBytes = Number(size) + 1;
-    return end + 1 - at;
+    this.#previousTail = '';
+    // The content is followed by a newline.
+    this.#remainingBytes = Number(size) + 1;
+    return end + 1 - offset;
   }
 
-  #readPiece(bytes: Buffer, at: number): number {
-    const read = Math.min(this.#leftBytes, bytes.length - at);
-    const text = this.#last + bytes.toString('latin1', at, at + read);
-    this.#onPiece(this.#object, text);
-    this.#leftBytes -= read;
-    this.#last = text.slice(-overlap);
-    return read;
+  #readChunk(bytes: Buffer, offset: number): number {
+    const length = Math.min(this.#remainingBytes, bytes.length - offset);
+    const text = this.#previousTail + bytes.toString('latin1', offset, offset + length);
+    this.#onChunk(this.#object, text);
+    this.#remainingBytes -= length;
+    this.#previousTail = text.slice(-overlapChars);
+    return length;
   }
 }

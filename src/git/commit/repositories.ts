@@ -1,76 +1,83 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { type GitOptions, git } from '../git.ts';
-import { holds, separated } from '../git-answers.ts';
+import { gitSucceeds, splitNul } from '../git-answers.ts';
 import { addedWords } from './checks/unpublished.ts';
-import { isDownload, readWorktrees, type Worktree } from './clone-refs.ts';
-import { inPublish, type WorkRequest } from './import.ts';
+import { isPristineClone, readWorktrees, type Worktree } from './clone-refs.ts';
+import { publishGitOptions, type WorkRequest } from './import.ts';
 import { changedPaths } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
-/** Repositories besides the clone's own, with work that its files lack. */
-export interface OpenRepositories {
-  /** Folders in the clone. */
+/** Other repositories that hold work which is missing from the clone's files. */
+export interface UnmergedRepositories {
+  /** Folders inside the clone. */
   readonly nested: readonly string[];
-  /** Worktrees elsewhere. */
+  /** Worktrees outside the clone. */
   readonly outside: readonly string[];
 }
 
 /**
- * Finds the worktrees and nested repositories whose work would be lost. Agents leave many others: a worktree from which
- * they have taken everything, or the source of a library that they have only read.
+ * Finds the worktrees and nested repositories whose work would be lost. Ignores harmless ones, such as a worktree that
+ * was already merged, or a library's source that the agent only read.
  */
-export async function openRepositories(request: WorkRequest, work: Work): Promise<OpenRepositories> {
+export async function findUnmergedRepositories(request: WorkRequest, work: Work): Promise<UnmergedRepositories> {
   const clone = await realpath(request.clone);
   const worktrees = await Promise.all(
-    (await readWorktrees(request.clone)).map(async (one) => {
-      const folder = await realpath(one.folder).catch(() => one.folder);
-      return { ...one, folder, path: folder.startsWith(clone + sep) ? relative(clone, folder) : null };
+    (await readWorktrees(request.clone)).map(async (worktree) => {
+      const folder = await realpath(worktree.folder).catch(() => worktree.folder);
+      return { ...worktree, folder, path: folder.startsWith(clone + sep) ? relative(clone, folder) : null };
     }),
   );
-  const open: typeof worktrees = [];
-  for (const one of worktrees) if (await hasOwnWork(one, clone, request, work)) open.push(one);
+  const unmerged: typeof worktrees = [];
+  for (const worktree of worktrees) if (await hasUnmergedWork(worktree, clone, request, work)) unmerged.push(worktree);
   // Worktrees may also be in a folder that git ignores.
-  const nested = open.flatMap(({ path }) => path ?? []);
+  const nested = unmerged.flatMap(({ path }) => path ?? []);
   for (const path of work.nested) {
-    const isWorktree = worktrees.some((one) => one.path === path);
+    const isWorktree = worktrees.some((worktree) => worktree.path === path);
     if (!isWorktree && (await isPartOfWork(path, request, work))) nested.push(path);
   }
-  return { nested, outside: open.flatMap(({ folder, path }) => (path === null ? [folder] : [])) };
+  return { nested, outside: unmerged.flatMap(({ folder, path }) => (path === null ? [folder] : [])) };
 }
 
 /**
- * Whether a worktree has changes of which none is in the clone's files. As for branches, one common path means that the
- * agent has brought the work over.
+ * Whether a worktree has changes and none of them is in the clone's files. As with branches, one shared path is taken
+ * to mean that the agent merged the work.
  */
-async function hasOwnWork({ folder, commit }: Worktree, clone: string, request: WorkRequest, work: Work) {
-  // The agent wrote where the worktree is. It could name any folder of this PC.
+async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, request: WorkRequest, work: Work) {
+  // The agent controls the worktree's path and could point it at any folder of this PC, so do not read outside the
+  // attempt's folder.
   if (commit === null || !folder.startsWith(dirname(clone) + sep)) return true;
-  const { baseTree, tree, borrowed, head } = work;
-  const env = { ...borrowed, GIT_WORK_TREE: folder, GIT_INDEX_FILE: join(request.scratch, 'worktree-index') };
-  const index: GitOptions = { ...inPublish(request), cwd: folder, env };
+  const { baseTree, tree, cloneObjectsEnv, head } = work;
+  const env = { ...cloneObjectsEnv, GIT_WORK_TREE: folder, GIT_INDEX_FILE: join(request.scratch, 'worktree-index') };
+  const index: GitOptions = { ...publishGitOptions(request), cwd: folder, env };
   try {
     await git(['read-tree', '--reset', commit], index);
-    // The exit code is 1 if a file was changed.
+    // Ignore the exit code, which is 1 if a file has changed.
     await git(['update-index', '-q', '--ignore-submodules', '--refresh'], index).catch(() => {});
     const modified = await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], index);
     const added = await git(['ls-files', '--others', '--exclude-standard', '-z'], index);
-    const options = { ...inPublish(request), env: borrowed };
-    const isInHistory = await holds(['merge-base', '--is-ancestor', commit, head.commit ?? request.base], options);
+    const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
+    const isInHistory = await gitSucceeds(
+      ['merge-base', '--is-ancestor', commit, head.commit ?? request.base],
+      options,
+    );
     const committed = isInHistory ? [] : await changedPaths(baseTree, commit, options);
-    const changed = [...separated(modified.stdout), ...separated(added.stdout), ...committed];
-    const here = new Set(await changedPaths(baseTree, tree, options));
-    return changed.length > 0 && !changed.some((path) => here.has(path));
+    const changed = [...splitNul(modified.stdout), ...splitNul(added.stdout), ...committed];
+    const changedInClone = new Set(await changedPaths(baseTree, tree, options));
+    return changed.length > 0 && !changed.some((path) => changedInClone.has(path));
   } catch {
-    // Somebody should look at it.
+    // If the worktree cannot be inspected, assume that it holds work.
     request.signal.throwIfAborted();
     return true;
   }
 }
 
-/** Whether a nested repository may be work: the agent has made it, or its change mentions the folder. */
+/**
+ * Whether a nested repository may be part of the work: the agent created or committed to it, or the agent's change
+ * mentions its folder.
+ */
 async function isPartOfWork(path: string, request: WorkRequest, { baseTree, tree }: Work): Promise<boolean> {
-  if (!(await isDownload(join(request.clone, path)))) return true;
-  const words = await addedWords(baseTree, tree, inPublish(request));
+  if (!(await isPristineClone(join(request.clone, path)))) return true;
+  const words = await addedWords(baseTree, tree, publishGitOptions(request));
   return path.split('/').some((name) => words.has(name));
 }

@@ -4,76 +4,77 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { withoutConversion } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { found, hasCommit, holds, line, separated } from '../git-answers.ts';
-import { commitTree, messageFor, readChecks, trailersOf } from './commit.ts';
-import { inPublish } from './import.ts';
+import { gitOutput, gitOutputOrNull, gitSucceeds, hasCommit, splitNul } from '../git-answers.ts';
+import { buildCommitMessage, commitTree, readChecks, trailersOf } from './commit.ts';
+import { publishGitOptions } from './import.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
- * The last commit of a branch whose history no longer contains `commit`, because somebody has replaced it with `git push
- * --force`. Null if the history contains it, or if the branch was deleted.
+ * Returns the branch's new tip if a force push has removed `commit` from its history. Returns null if the branch still
+ * contains the commit, or was deleted.
  */
-export async function replacementOf(
+export async function findForcePushedTip(
   commit: CommitId,
   branch: string,
   { dir: gitDir }: { readonly dir: string },
   signal: AbortSignal,
 ): Promise<CommitId | null> {
   const options: GitOptions = { gitDir, signal };
-  // `for-each-ref` would also list `release/1` if `release` was deleted.
-  const tip = await found(['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`], options);
+  // Use `rev-parse`: `for-each-ref` would also match `release/1` after `release` was deleted.
+  const tip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`], options);
   if (tip === null || tip === commit) return null;
-  const isThere =
-    (await hasCommit(commit, options)) && (await holds(['merge-base', '--is-ancestor', commit, tip], options));
-  return isThere ? null : commitIdSchema.parse(tip);
+  const isInHistory =
+    (await hasCommit(commit, options)) && (await gitSucceeds(['merge-base', '--is-ancestor', commit, tip], options));
+  return isInHistory ? null : commitIdSchema.parse(tip);
 }
 
-/** A commit that its branch has lost, and the branch's new last one. */
-export interface Replaced {
+/** A force push: `from` is the commit that the branch lost, and `to` is the new tip. */
+export interface ForcePush {
   readonly branch: string;
   readonly from: CommitId;
   readonly to: CommitId;
 }
 
 /**
- * Applies the work to the new history of a branch, as one commit. Published on the old one, it would bring back what was
- * removed. @throws WorkspaceError `base-rewritten` if both have changed the same lines.
+ * Reapplies the work on a force-pushed branch, as a single commit. Publishing on the old history would bring back the
+ * removed commits.
+ * @throws WorkspaceError `base-rewritten` if the work conflicts with the new history.
  */
 export async function moveToNewHistory(
   request: SnapshotRequest,
   work: CommittedWork,
-  { branch, from, to }: Replaced,
+  { branch, from, to }: ForcePush,
 ): Promise<CommittedWork> {
   const { identity, title } = request;
-  const options = inPublish(request);
-  const tree = await applied(request, work.commit, from, to);
+  const options = publishGitOptions(request);
+  const tree = await applyChanges(request, work.commit, from, to);
   if (tree === null) {
     const message = `\`${branch}\` was rewritten meanwhile, and the work conflicts with it: the next attempt resolves that`;
     throw new WorkspaceError('base-rewritten', message);
   }
   const range = [work.commit, ...work.parents.map((parent) => `^${parent}`)];
-  const said = await git(['log', '-z', '--reverse', '--no-merges', '--format=%B', ...range], options);
-  const message = messageFor(title, separated(said.stdout));
+  const log = await git(['log', '-z', '--reverse', '--no-merges', '--format=%B', ...range], options);
+  const message = buildCommitMessage(title, splitNul(log.stdout));
   const trailers = trailersOf({ ...request, ...(await readChecks(work.commit, options)) });
   const parents = work.parents.map((parent) => (parent === from ? to : parent));
   return { commit: await commitTree(identity, { message, trailers, tree, parents }, options), parents };
 }
 
-/** Merges the changes between `from` and `commit` into `to`. Returns the new tree; null if there are conflicts. */
-export async function applied(
+/** Merges the changes between `from` and `commit` into `to`. Returns the new tree, or null on conflicts. */
+export async function applyChanges(
   request: Pick<SnapshotRequest, 'publishDir' | 'scratch' | 'signal'>,
   commit: CommitId,
   from: CommitId,
   to: CommitId,
 ) {
   const { publishDir, scratch, signal } = request;
-  const files = join(scratch, 'files');
-  await mkdir(files);
-  const env = { GIT_WORK_TREE: files, GIT_INDEX_FILE: join(scratch, 'new-history-index') };
-  const index: GitOptions = { gitDir: publishDir, signal, cwd: files, env };
+  const workTree = join(scratch, 'files');
+  await mkdir(workTree);
+  const env = { GIT_WORK_TREE: workTree, GIT_INDEX_FILE: join(scratch, 'new-history-index') };
+  const index: GitOptions = { gitDir: publishDir, signal, cwd: workTree, env };
   return withoutConversion(publishDir, async () => {
     await git(['read-tree', '--reset', '-u', to], index);
-    const isMerged = await holds(['merge-recursive', from, '--', to, commit], index);
-    return isMerged ? await line(['write-tree'], index) : null;
+    const isMerged = await gitSucceeds(['merge-recursive', from, '--', to, commit], index);
+    return isMerged ? await gitOutput(['write-tree'], index) : null;
   });
 }

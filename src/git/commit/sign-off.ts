@@ -1,44 +1,46 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../git.ts';
-import { line } from '../git-answers.ts';
+import { gitOutput } from '../git-answers.ts';
 
-interface Person {
+interface Signer {
   readonly name: string;
   readonly email: string;
 }
 
 /**
- * The trailer with which a person certifies that they may contribute the change: https://developercertificate.org. It is
- * a legal statement, so only their own setting adds it.
+ * Returns the trailer with which a user certifies that they may contribute the change:
+ * https://developercertificate.org. This is a legal statement, so it is added only if the user has enabled it.
  */
-export const signOffOf = ({ name, email }: Person): string => `Signed-off-by: ${name} <${email}>`;
+export const formatSignOff = ({ name, email }: Signer): string => `Signed-off-by: ${name} <${email}>`;
 
-/** Removes what an agent wrote in the person's name, also if `harmless` has changed it since. */
-export function withoutSignOff(message: string, person: Person): string {
-  const own = signOffOf(person).toLowerCase();
-  const isOwn = (line: string): boolean => line.replaceAll('\u200B', '').trim().toLowerCase() === own;
+/**
+ * Removes any sign-off that an agent wrote in the user's name, even after sanitizing has inserted zero-width spaces.
+ */
+export function stripSignOff(message: string, signer: Signer): string {
+  const userSignOff = formatSignOff(signer).toLowerCase();
+  const isUserSignOff = (line: string): boolean => line.replaceAll('\u200B', '').trim().toLowerCase() === userSignOff;
   return message
     .split('\n')
-    .filter((line) => !isOwn(line))
+    .filter((line) => !isUserSignOff(line))
     .join('\n')
     .trimEnd();
 }
 
-const signOffs = '%(trailers:key=Signed-off-by,valueonly)';
+const signOffFormat = '%(trailers:key=Signed-off-by,valueonly)';
 
 export const isSignedOff = async (commit: CommitId, options: GitOptions): Promise<boolean> =>
-  (await line(['log', '-1', `--format=${signOffs}`, commit], options)) !== '';
+  (await gitOutput(['log', '-1', `--format=${signOffFormat}`, commit], options)) !== '';
 
-/** How people write the latest commits before `tip`. */
-export interface Custom {
-  /** The first lines of their messages. */
+/** The commit conventions that a branch's recent commits follow. */
+export interface CommitConventions {
+  /** The subject lines of the recent commits. */
   readonly subjects: readonly string[];
-  /** Whether most of them are signed off. */
+  /** Whether most recent commits are signed off. */
   readonly signsOff: boolean;
 }
 
-export async function readCustom(tip: CommitId, options: GitOptions): Promise<Custom> {
-  const { stdout } = await git(['log', '-z', '-30', '--no-merges', `--format=%s%x00${signOffs}`, tip], options);
+export async function readCommitConventions(tip: CommitId, options: GitOptions): Promise<CommitConventions> {
+  const { stdout } = await git(['log', '-z', '-30', '--no-merges', `--format=%s%x00${signOffFormat}`, tip], options);
   const fields = stdout.split('\0').slice(0, -1);
   const trailers = fields.filter((_, i) => i % 2 === 1);
   return {

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { inClone } from '../clone.ts';
+import { cloneGitOptions } from '../clone.ts';
 import { WorkspaceError } from '../errors.ts';
 import { GitError, type GitOptions, type GitRemote, git, redact } from '../git.ts';
-import type { Borrowed, Mirrors } from '../mirror.ts';
-import { filesInTree, type IndexFile, isGitlink } from './staging/index-files.ts';
+import type { MirrorHandle, Mirrors } from '../mirror.ts';
+import { type IndexFile, isGitlink, listTreeFiles } from './staging/index-files.ts';
 
 /** A repository inside another one, at a fixed commit. */
 export interface Submodule {
@@ -15,20 +15,20 @@ export interface Submodule {
   readonly commit: CommitId;
 }
 
-/** Which submodules a clone has, and the mirrors to release later. */
+/** The submodules of a clone, and the mirrors to release later. */
 export interface Submodules {
-  /** Path → the mirror of its repository. */
+  /** Maps each cloned submodule's path to its mirror folder. */
   readonly present: ReadonlyMap<string, string>;
   readonly missing: readonly { readonly path: string; readonly reason: string }[];
-  readonly mirrors: readonly Borrowed[];
+  readonly mirrors: readonly MirrorHandle[];
 }
 
-/** Submodules can have submodules, and a repository can even contain itself. */
+/** Maximum nesting depth. Submodules can be nested, and a repository can even contain itself. */
 const maxDepth = 3;
-/** Far more than any repository has. Each costs a fetch. */
+/** Maximum number of submodules to clone. Each one costs a fetch. */
 const maxSubmodules = 50;
 
-export interface FillRequest {
+export interface CloneSubmodulesRequest {
   readonly clone: string;
   /** A bare repository that has the commit. */
   readonly gitDir: string;
@@ -40,61 +40,76 @@ export interface FillRequest {
 }
 
 /**
- * Clones the submodules into a new clone, before an agent starts in it. Like the clone itself, each comes from a
- * mirror, so none of their hooks and settings apply. Only submodules on the repository's own server are fetched. This
- * uses the peer's login, and a repository must not decide what this PC fetches from elsewhere.
+ * Clones the submodules into a new clone before the agent starts. Each submodule comes from a mirror, so none of its
+ * hooks or settings apply. Only submodules on the repository's own server are fetched: the fetch uses the peer's
+ * credentials, and a repository must not make this PC contact other hosts.
  *
- * A submodule that cannot be fetched is listed as missing. @throws GitError only if the network failed or `signal`
- * aborted, and WorkspaceError only if the disk is full.
+ * A submodule that cannot be fetched is listed as missing.
+ *
+ * @throws GitError only if the network failed or `signal` aborted, and WorkspaceError only if the disk is full.
  */
-export async function fillSubmodules(request: FillRequest): Promise<Submodules> {
-  const filled = new Filled();
+export async function cloneSubmodules(request: CloneSubmodulesRequest): Promise<Submodules> {
+  const results = new SubmoduleResults();
   try {
-    await fill(request, '', maxDepth, filled);
-    return filled;
+    await cloneRecursively(request, '', maxDepth, results);
+    return results;
   } catch (error) {
-    for (const { release } of filled.mirrors) release();
+    for (const { release } of results.mirrors) release();
     throw error;
   }
 }
 
-class Filled implements Submodules {
+class SubmoduleResults implements Submodules {
   readonly present = new Map<string, string>();
   readonly missing: { path: string; reason: string }[] = [];
-  readonly mirrors: Borrowed[] = [];
+  readonly mirrors: MirrorHandle[] = [];
 }
 
-async function fill(request: FillRequest, below: string, depth: number, filled: Filled): Promise<void> {
-  for (const submodule of await submodulesOf(request)) {
-    const path = posix.join(below, submodule.path);
-    const reason = await fillOne(request, submodule, path, depth, filled).catch(reasonOf);
-    if (reason !== null) filled.missing.push({ path, reason });
+async function cloneRecursively(
+  request: CloneSubmodulesRequest,
+  parentPath: string,
+  remainingDepth: number,
+  results: SubmoduleResults,
+): Promise<void> {
+  for (const submodule of await listSubmodules(request)) {
+    const path = posix.join(parentPath, submodule.path);
+    const reason = await cloneSubmodule(request, submodule, path, remainingDepth, results).catch(
+      permanentReasonOrThrow,
+    );
+    if (reason !== null) results.missing.push({ path, reason });
   }
 }
 
-const onNoServer = 'the repository is a folder of this PC, whose submodules are not fetched';
+const localParentReason = 'the repository is a folder of this PC, whose submodules are not fetched';
 
-/** Clones one submodule. Returns the reason if that is not possible, else null. */
-async function fillOne(request: FillRequest, submodule: Submodule, path: string, depth: number, filled: Filled) {
+/** Clones one submodule. Returns null on success, or the reason why it was skipped. */
+async function cloneSubmodule(
+  request: CloneSubmodulesRequest,
+  submodule: Submodule,
+  path: string,
+  remainingDepth: number,
+  results: SubmoduleResults,
+) {
   const { clone, mirrors, signal } = request;
-  if (depth === 0 || filled.present.size >= maxSubmodules) return 'there are too many';
+  if (remainingDepth === 0 || results.present.size >= maxSubmodules) return 'there are too many';
   if (submodule.url === null) return '`.gitmodules` does not say where it is';
-  const remote = remoteOf(submodule.url, request.remote);
-  if (remote === null) return serverPathOf(request.remote.url) === null ? onNoServer : 'it is on another server';
+  const remote = resolveSubmoduleRemote(submodule.url, request.remote);
+  if (remote === null)
+    return parseServerUrl(request.remote.url) === null ? localParentReason : 'it is on another server';
   const folder = join(clone, submodule.path);
   if ((await realpath(folder)) !== join(await realpath(clone), submodule.path)) return 'a link is in its place';
-  const mirror = await mirrors.borrow(remote, signal);
-  filled.mirrors.push(mirror);
+  const mirror = await mirrors.acquire(remote, signal);
+  results.mirrors.push(mirror);
   await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);
-  filled.present.set(path, mirror.dir);
-  const files = await filesInTree(submodule.commit, { gitDir: mirror.dir, signal });
-  const own = { ...request, clone: folder, gitDir: mirror.dir, commit: submodule.commit, files, remote };
-  await fill(own, path, depth - 1, filled);
+  results.present.set(path, mirror.dir);
+  const files = await listTreeFiles(submodule.commit, { gitDir: mirror.dir, signal });
+  const nestedRequest = { ...request, clone: folder, gitDir: mirror.dir, commit: submodule.commit, files, remote };
+  await cloneRecursively(nestedRequest, path, remainingDepth - 1, results);
   return null;
 }
 
-function reasonOf(error: unknown): string {
-  // A retry can help if the network failed, and another PC if the disk is full. Other reasons are permanent.
+function permanentReasonOrThrow(error: unknown): string {
+  // Rethrow errors that a retry (network) or another PC (full disk) can fix. All other errors are permanent.
   if (error instanceof GitError && !['network', 'timeout', 'aborted'].includes(error.code)) return error.message;
   if (error instanceof WorkspaceError && error.code !== 'no-space') return error.message;
   throw error;
@@ -103,57 +118,63 @@ function reasonOf(error: unknown): string {
 async function cloneInto(folder: string, mirrorDir: string, commit: CommitId, remote: GitRemote, signal: AbortSignal) {
   await git(['cat-file', '-e', `${commit}^{commit}`], { gitDir: mirrorDir, signal });
   await git(['clone', '--quiet', '--shared', '--no-checkout', '--template=', '--', mirrorDir, folder], { signal });
-  const own = inClone(folder, signal);
-  await git(['config', 'remote.origin.url', redact(remote.url)], own);
-  await git(['checkout', '--quiet', '--detach', commit], own);
+  const options = cloneGitOptions(folder, signal);
+  await git(['config', 'remote.origin.url', redact(remote.url)], options);
+  await git(['checkout', '--quiet', '--detach', commit], options);
 }
 
-/** All submodules of the commit, sorted by path, even those that `.gitmodules` does not list. */
-async function submodulesOf({ gitDir, commit, files, signal }: FillRequest): Promise<readonly Submodule[]> {
-  const links = files.filter(({ content }) => isGitlink(content));
-  if (links.length === 0) return [];
-  const urls = await urlsIn(commit, { gitDir, signal });
-  return links.map(({ path, content }) => ({
+/** Returns all submodules of the commit, sorted by path, including those that `.gitmodules` does not list. */
+async function listSubmodules({
+  gitDir,
+  commit,
+  files,
+  signal,
+}: CloneSubmodulesRequest): Promise<readonly Submodule[]> {
+  const gitlinks = files.filter(({ content }) => isGitlink(content));
+  if (gitlinks.length === 0) return [];
+  const urls = await readSubmoduleUrls(commit, { gitDir, signal });
+  return gitlinks.map(({ path, content }) => ({
     path,
     url: urls.get(path) ?? null,
     commit: commitIdSchema.parse(content.split(' ')[1]),
   }));
 }
 
-/** Path → URL, from `.gitmodules`. */
-async function urlsIn(commit: CommitId, options: GitOptions): Promise<ReadonlyMap<string, string>> {
+/** Maps each submodule path in `.gitmodules` to its URL. */
+async function readSubmoduleUrls(commit: CommitId, options: GitOptions): Promise<ReadonlyMap<string, string>> {
   const args = ['config', '-z', '--blob', `${commit}:.gitmodules`, '--get-regexp', '^submodule\\..*\\.(path|url)$'];
   const { stdout } = await git(args, options).catch(() => ({ stdout: '' }));
-  const named = new Map<string, { path?: string; url?: string }>();
+  const entriesByName = new Map<string, { path?: string; url?: string }>();
   for (const entry of stdout.split('\0')) {
     const [, name, key, value] = /^submodule\.(.*)\.(path|url)\n(.*)$/s.exec(entry) ?? [];
-    if (name !== undefined && key !== undefined) named.set(name, { ...named.get(name), [key]: value });
+    if (name !== undefined && key !== undefined) entriesByName.set(name, { ...entriesByName.get(name), [key]: value });
   }
-  return new Map([...named.values()].flatMap(({ path, url }) => (path && url ? [[path, url]] : [])));
+  return new Map([...entriesByName.values()].flatMap(({ path, url }) => (path && url ? [[path, url]] : [])));
 }
 
 /**
- * The submodule's address and login; null if it is not on its parent's server. If the parent is a folder of this PC,
- * this is always null, because a relative URL could name any folder of the person.
+ * Returns the submodule's URL and credentials, or null if the submodule is not on its parent's server. Always returns
+ * null if the parent is a local folder, because a relative URL could point to any of the user's folders.
  */
-export function remoteOf(url: string, parent: GitRemote): GitRemote | null {
-  const resolved = /^\.\.?\//.test(url) ? relativeTo(parent.url, url) : url;
-  const [from, to] = [serverPathOf(parent.url), serverPathOf(resolved)];
-  if (from === null || to === null || from.host !== to.host) return null;
-  // A peer that reaches the parent by https has a token, but perhaps no ssh key.
-  if (from.http !== null && to.http === null) return { ...parent, url: `${from.http}/${to.path}` };
-  return from.http === null || from.http === to.http ? { ...parent, url: resolved } : null;
+export function resolveSubmoduleRemote(url: string, parent: GitRemote): GitRemote | null {
+  const resolved = /^\.\.?\//.test(url) ? resolveRelativeUrl(parent.url, url) : url;
+  const [parentServer, submoduleServer] = [parseServerUrl(parent.url), parseServerUrl(resolved)];
+  if (parentServer === null || submoduleServer === null || parentServer.host !== submoduleServer.host) return null;
+  // Rewrite to HTTPS: a peer that fetches the parent over HTTPS has a token, but may have no SSH key.
+  if (parentServer.http !== null && submoduleServer.http === null)
+    return { ...parent, url: `${parentServer.http}/${submoduleServer.path}` };
+  return parentServer.http === null || parentServer.http === submoduleServer.http ? { ...parent, url: resolved } : null;
 }
 
-interface ServerPath {
+interface ServerUrl {
   readonly host: string;
   readonly path: string;
-  /** `https://host:port`; null for another protocol. */
+  /** The origin (`https://host:port`) of an HTTP(S) URL. Null for other protocols. */
   readonly http: string | null;
 }
 
-/** Null if the URL names no server. */
-function serverPathOf(url: string): ServerPath | null {
+/** Parses a git URL, including the scp syntax. Returns null if the URL has no server. */
+function parseServerUrl(url: string): ServerUrl | null {
   const scp = /^(?:[\w.-]+@)?(\w[\w.-]*):(?!\/\/|:)\/?(.+)$/.exec(url);
   if (scp?.[1] !== undefined && scp[2] !== undefined) return { host: scp[1].toLowerCase(), path: scp[2], http: null };
   if (!URL.canParse(url)) return null;
@@ -163,8 +184,8 @@ function serverPathOf(url: string): ServerPath | null {
   return { host: hostname, path, http: protocol.startsWith('http') ? origin : null };
 }
 
-/** Resolves it as git does: relative to the parent's own URL. */
-function relativeTo(parent: string, url: string): string {
-  const [, start = '', path = ''] = /^([a-z+]+:\/\/[^/]+\/|(?:[^/]+@)?[^/:]+:)?(.*?)\/*$/i.exec(parent) ?? [];
-  return start + posix.normalize(posix.join(path, url)).replace(/^(\.\.\/)+/, '');
+/** Resolves a relative submodule URL against the parent's URL, as git does. */
+function resolveRelativeUrl(parent: string, url: string): string {
+  const [, prefix = '', path = ''] = /^([a-z+]+:\/\/[^/]+\/|(?:[^/]+@)?[^/:]+:)?(.*?)\/*$/i.exec(parent) ?? [];
+  return prefix + posix.normalize(posix.join(path, url)).replace(/^(\.\.\/)+/, '');
 }

@@ -1,162 +1,173 @@
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { hasCommit, holds, line } from '../git-answers.ts';
+import { gitOutput, gitSucceeds, hasCommit } from '../git-answers.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
 import { type GitOperation, type Head, readOperation, readTips, type Tip } from './clone-refs.ts';
-import { inPublish, type WorkRequest } from './import.ts';
-import { openRepositories } from './repositories.ts';
-import { changedPaths, filesInTree } from './staging/index-files.ts';
+import { publishGitOptions, type WorkRequest } from './import.ts';
+import { findUnmergedRepositories } from './repositories.ts';
+import { changedPaths, listTreeFiles } from './staging/index-files.ts';
 import type { SnapshotRequest, Work } from './work.ts';
 
-/** Why the work in a clone cannot be published as it is. Its agent can fix each of these in a moment. */
+/** A reason why the work in a clone cannot be published yet. The agent can fix each problem quickly. */
 export type WorkProblem =
   | { readonly code: 'unfinished-operation'; readonly operation: GitOperation }
   | { readonly code: 'conflicts'; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
-  /** The clone's files lack work that the agent has committed or stashed, or left in a worktree. */
+  /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
   | { readonly code: 'work-elsewhere'; readonly places: readonly string[]; readonly branch: string }
   /** The agent wrote only files that git ignores, and the repository refers to them. */
   | { readonly code: 'only-ignored'; readonly files: readonly string[] }
-  /** The files are those of a commit that the agent did not make. */
+  /** The work tree matches a commit that the agent did not make. */
   | { readonly code: 'other-commit'; readonly commit: CommitId; readonly branch: string }
-  /** Only Git LFS can publish these files, and the peer does not use it. */
+  /** These files need Git LFS, which the peer does not use. */
   | { readonly code: 'lfs-changes'; readonly files: readonly string[] }
-  /** GitHub refuses them. */
+  /** These files exceed GitHub's size limit. */
   | { readonly code: 'large-files'; readonly files: readonly string[] }
-  /** The agent wrote the values of secrets into the work. */
+  /** The work contains secret values. */
   | { readonly code: 'secrets'; readonly leaks: readonly Leak[] };
 
-/** Null if the work can be published as it is. `isOdd`: see `hasOddLines`. */
+/**
+ * Returns the first problem that blocks publishing, or null. `mayHaveConflicts` is the result of a quick pre-check, and
+ * enables the search for conflict markers.
+ */
 export async function findWorkProblem(
   request: SnapshotRequest,
   work: Work,
-  isOdd: boolean,
+  mayHaveConflicts: boolean,
 ): Promise<WorkProblem | null> {
   const { clone, branch } = request;
   const operation = await readOperation(clone);
   if (operation !== null) return { code: 'unfinished-operation', operation };
-  const { nested, outside } = await openRepositories(request, work);
+  const { nested, outside: externalWorktrees } = await findUnmergedRepositories(request, work);
   if (nested.length > 0) return { code: 'nested-repositories', folders: nested };
-  const files = [...work.staged.unresolved, ...(isOdd ? await findConflicts(request, work) : [])];
+  const files = [...work.staged.unresolved, ...(mayHaveConflicts ? await findConflicts(request, work) : [])];
   if (files.length > 0) return { code: 'conflicts', files: [...new Set(files)] };
   const { head, tree, baseTree } = work;
-  const places = await missingWork(request, work, outside);
+  const places = await findMissingWork(request, work, externalWorktrees);
   if (places.length > 0) return { code: 'work-elsewhere', places, branch };
   if (tree === baseTree) return null;
-  // On the task's branch, the agent chose these files, for example with `git reset --hard HEAD~1` to undo a commit.
+  // On the task's branch, this state is intentional: the agent may have undone a commit with `git reset --hard HEAD~1`.
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
-  const isKnown = await hasCommit(head.commit, inPublish(request));
-  return isKnown ? { code: 'other-commit', commit: head.commit, branch } : null;
+  const isExistingCommit = await hasCommit(head.commit, publishGitOptions(request));
+  return isExistingCommit ? { code: 'other-commit', commit: head.commit, branch } : null;
 }
 
 /**
- * Names the places whose work is missing from the clone's files. If the agent changed files too, they may be just a log
- * or a scratch file. So a place counts as missing unless it has a changed path in common with the files. In that case,
- * the agent has brought the work over, for example with `git merge --squash`, or has done it again.
+ * Describes the branches, stashes and worktrees whose changes are missing from the work tree.
+ *
+ * Changes in the work tree prove little, because they may be just a log or a scratch file. So a branch or stash counts
+ * as missing unless it shares a changed path with the work tree. A shared path means that the agent carried the work
+ * over (`git merge --squash`) or redid it.
  */
-async function missingWork(request: WorkRequest, work: Work, outside: readonly string[]): Promise<readonly string[]> {
-  const { head, tree, baseTree, borrowed } = work;
+async function findMissingWork(
+  request: WorkRequest,
+  work: Work,
+  externalWorktrees: readonly string[],
+): Promise<readonly string[]> {
+  const { head, tree, baseTree, cloneObjectsEnv } = work;
   if (tree === baseTree) {
-    const worktrees = outside.map((path) => `the worktree \`${path}\``);
-    return [...(await workElsewhere(request, work)).map(({ name }) => name), ...worktrees];
+    const worktrees = externalWorktrees.map((path) => `the worktree \`${path}\``);
+    return [...(await findUnmergedTips(request, work)).map(({ name }) => name), ...worktrees];
   }
   if (head.commit !== request.base) return [];
-  const tips = await workElsewhere(request, work);
+  const tips = await findUnmergedTips(request, work);
   if (tips.length === 0) return [];
-  const options = { ...inPublish(request), env: borrowed };
+  const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
   const changed = new Set(await changedPaths(baseTree, tree, options));
   const missing: string[] = [];
   for (const { name, commit, untracked } of tips) {
     const paths = [
       ...(await changedPaths(baseTree, commit, options)),
-      ...(untracked === null ? [] : (await filesInTree(untracked, options)).map(({ path }) => path)),
+      ...(untracked === null ? [] : (await listTreeFiles(untracked, options)).map(({ path }) => path)),
     ];
     if (!paths.some((path) => changed.has(path))) missing.push(name);
   }
   return missing;
 }
 
-/** Far more than an agent leaves. */
+/** Maximum number of branch and stash tips to inspect. */
 const maxTips = 50;
 
-interface TipElsewhere extends Tip {
-  /** The new files of `git stash --include-untracked`. */
+interface UnmergedTip extends Tip {
+  /** The commit that holds the untracked files of `git stash --include-untracked`, if any. */
   readonly untracked: string | null;
 }
 
-/** The agent's commits that are neither in the files nor in the history of its HEAD. */
-export async function workElsewhere(
+/** Returns the agent's branch and stash tips that neither match the work tree nor are ancestors of HEAD. */
+export async function findUnmergedTips(
   request: WorkRequest,
-  { head, tree, borrowed }: Work,
-): Promise<readonly TipElsewhere[]> {
-  const options = { ...inPublish(request), env: borrowed };
-  const found: TipElsewhere[] = [];
-  for (const tip of (await tipsOfAgent(request, head)).slice(0, maxTips)) {
+  { head, tree, cloneObjectsEnv }: Work,
+): Promise<readonly UnmergedTip[]> {
+  const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
+  const unmergedTips: UnmergedTip[] = [];
+  for (const tip of (await findAgentTips(request, head)).slice(0, maxTips)) {
     const { commit } = tip;
     try {
       // git keeps the untracked files of a stash in its third parent.
-      const third = `${commit}^3`;
+      const thirdParent = `${commit}^3`;
       const untracked =
-        tip.isStash && (await holds(['rev-parse', '--verify', '--quiet', third], options)) ? third : null;
-      if (untracked === null && (await line(['rev-parse', `${commit}^{tree}`], options)) === tree) continue;
-      if (await holds(['merge-base', '--is-ancestor', commit, head.commit ?? request.base], options)) continue;
-      found.push({ ...tip, untracked });
+        tip.isStash && (await gitSucceeds(['rev-parse', '--verify', '--quiet', thirdParent], options))
+          ? thirdParent
+          : null;
+      if (untracked === null && (await gitOutput(['rev-parse', `${commit}^{tree}`], options)) === tree) continue;
+      if (await gitSucceeds(['merge-base', '--is-ancestor', commit, head.commit ?? request.base], options)) continue;
+      unmergedTips.push({ ...tip, untracked });
     } catch (error) {
-      // Ignore a commit that cannot be read, because the agent could not bring it back either.
+      // Skip an unreadable commit: the agent could not restore it either.
       if (error instanceof GitError && error.code === 'failed') continue;
       throw error;
     }
   }
-  return found;
+  return unmergedTips;
 }
 
-/** The tips that the repository did not have before the agent started, except for HEAD. */
-async function tipsOfAgent(request: WorkRequest, head: Head): Promise<readonly Tip[]> {
-  const known = new Set([request.base, head.commit]);
-  const tips = (await readTips(request.clone)).filter(({ commit }) => !known.has(commit));
+/** Returns the tips that the agent created, except HEAD. */
+async function findAgentTips(request: WorkRequest, head: Head): Promise<readonly Tip[]> {
+  const skippedCommits = new Set([request.base, head.commit]);
+  const tips = (await readTips(request.clone)).filter(({ commit }) => !skippedCommits.has(commit));
   if (tips.length === 0) return [];
   const input = tips.map(({ commit }) => `${commit}\n`).join('');
-  const { stdout } = await git(['cat-file', '--batch-check'], { ...inPublish(request), input });
-  const answers = stdout.split('\n');
-  return tips.filter((_, i) => answers[i]?.endsWith(' missing'));
+  const { stdout } = await git(['cat-file', '--batch-check'], { ...publishGitOptions(request), input });
+  const outputLines = stdout.split('\n');
+  return tips.filter((_, i) => outputLines[i]?.endsWith(' missing'));
 }
 
-/** What is wrong, for the log and for people. */
-export function describeWorkProblem(complaint: WorkProblem): string {
-  switch (complaint.code) {
+/** Describes the problem for logs and users. */
+export function describeWorkProblem(problem: WorkProblem): string {
+  switch (problem.code) {
     case 'unfinished-operation':
-      return `the agent left an unfinished \`git ${complaint.operation}\``;
+      return `the agent left an unfinished \`git ${problem.operation}\``;
     case 'conflicts':
-      return `the agent left merge conflicts in ${list(complaint.files)}`;
+      return `the agent left merge conflicts in ${formatPaths(problem.files)}`;
     case 'nested-repositories':
-      return `the agent left a git repository of its own in ${list(complaint.folders)}`;
+      return `the agent left a git repository of its own in ${formatPaths(problem.folders)}`;
     case 'work-elsewhere':
-      return `the agent left its work outside of the files, in ${complaint.places.slice(0, most).join(', ')}`;
+      return `the agent left its work outside of the files, in ${problem.places.slice(0, maxListedItems).join(', ')}`;
     case 'only-ignored':
-      return `the agent wrote only files that git ignores: ${list(complaint.files)}`;
+      return `the agent wrote only files that git ignores: ${formatPaths(problem.files)}`;
     case 'other-commit':
-      return `the agent left the files of ${complaint.commit.slice(0, 10)}, a commit that it did not make`;
+      return `the agent left the files of ${problem.commit.slice(0, 10)}, a commit that it did not make`;
     case 'lfs-changes':
-      return `the agent changed files that are stored in Git LFS: ${list(complaint.files)}`;
+      return `the agent changed files that are stored in Git LFS: ${formatPaths(problem.files)}`;
     case 'large-files':
-      return `the agent added files of more than 100 MiB, which GitHub refuses: ${list(complaint.files)}`;
+      return `the agent added files of more than 100 MiB, which GitHub refuses: ${formatPaths(problem.files)}`;
     case 'secrets':
-      return `the agent left secrets in its work: ${few(complaint.leaks.map(describeLeak))}`;
+      return `the agent left secrets in its work: ${formatTruncatedList(problem.leaks.map(describeLeak))}`;
   }
 }
 
-/** For the agent: what is wrong, and how to fix it. */
-export const workProblemPrompt = (complaint: WorkProblem): string =>
-  `Your change cannot be published yet: ${describeWorkProblem(complaint)}.\n\n${adviceOn(complaint)}\n`;
+/** Builds the prompt that tells the agent what is wrong and how to fix it. */
+export const workProblemPrompt = (problem: WorkProblem): string =>
+  `Your change cannot be published yet: ${describeWorkProblem(problem)}.\n\n${adviceFor(problem)}\n`;
 
-function adviceOn(complaint: WorkProblem): string {
-  switch (complaint.code) {
+function adviceFor(problem: WorkProblem): string {
+  switch (problem.code) {
     case 'unfinished-operation':
-      return complaint.operation === 'bisect'
+      return problem.operation === 'bisect'
         ? 'End it with `git bisect reset`, and leave the finished change in the files.'
-        : `Finish it with \`git ${complaint.operation} --continue\`, or give it up with \`--abort\`.`;
+        : `Finish it with \`git ${problem.operation} --continue\`, or give it up with \`--abort\`.`;
     case 'conflicts':
       return [
         'Resolve them, then run `git add` for these files.',
@@ -169,13 +180,13 @@ function adviceOn(complaint: WorkProblem): string {
       ].join(' ');
     case 'work-elsewhere':
       return [
-        `Bring it into the files: run \`git switch ${complaint.branch}\`, then \`git merge\`, \`git cherry-pick\` or \`git stash pop\`.`,
+        `Bring it into the files: run \`git switch ${problem.branch}\`, then \`git merge\`, \`git cherry-pick\` or \`git stash pop\`.`,
         'If it is not part of your change, delete it.',
       ].join(' ');
     case 'only-ignored':
       return 'If they are part of your change, move them, or add them with `git add --force`.';
     case 'other-commit':
-      return `Run \`git switch ${complaint.branch}\`, and leave your change in the files there.`;
+      return `Run \`git switch ${problem.branch}\`, and leave your change in the files there.`;
     case 'lfs-changes':
       return [
         'They cannot be published from here. Undo these changes with `git restore`, and delete new files.',
@@ -191,9 +202,13 @@ function adviceOn(complaint: WorkProblem): string {
   }
 }
 
-const most = 5;
+const maxListedItems = 5;
 
-const list = (paths: readonly string[]): string => few(paths.map((path) => `\`${oneLine(path, 200)}\``));
+const formatPaths = (paths: readonly string[]): string =>
+  formatTruncatedList(paths.map((path) => `\`${oneLine(path, 200)}\``));
 
-const few = (names: readonly string[]): string =>
-  [...names.slice(0, most), ...(names.length > most ? [`${names.length - most} more`] : [])].join(', ');
+const formatTruncatedList = (names: readonly string[]): string =>
+  [
+    ...names.slice(0, maxListedItems),
+    ...(names.length > maxListedItems ? [`${names.length - maxListedItems} more`] : []),
+  ].join(', ');

@@ -1,7 +1,7 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { GitOptions } from '../git.ts';
 import type { Head } from './clone-refs.ts';
-import type { Signature } from './commit.ts';
+import type { CommitMetadata } from './commit.ts';
 import type { WorkRequest } from './import.ts';
 import type { IndexBase } from './staging/agent-index.ts';
 import type { IndexFile } from './staging/index-files.ts';
@@ -12,56 +12,56 @@ interface Commit {
   readonly message: string;
 }
 
-/** The commit is pushed from `publishDir`. */
-export interface SnapshotRequest extends WorkRequest, Signature {
+/** A request to commit the agent's work. The commit is created in `publishDir` and pushed from there. */
+export interface SnapshotRequest extends WorkRequest, CommitMetadata {
   /** The task's branch, which was checked out when the agent started. */
   readonly branch: string;
   readonly allowWorkflows: boolean;
   readonly isOnGitHub: boolean;
-  /** The task's own words. */
+  /** The task's title and prompt. */
   readonly about: string;
 }
 
 export interface CommittedWork {
   readonly commit: CommitId;
-  /** The commits of the remote repository that it builds on: the base, and what was merged. */
+  /** The remote commits that the work builds on: the base, and any merged commits. */
   readonly parents: readonly CommitId[];
 }
 
-/** What the agent left: commits, an index and files. */
+/** The state of the agent's clone: its commits, index and files. */
 export interface Work {
   readonly baseTree: string;
-  /** The tree with everything that is to be published. */
+  /** The tree to publish. */
   readonly tree: string;
   readonly head: Head & IndexBase;
   readonly history: BranchHistory;
-  readonly staged: Staged;
-  /** Folders in which the agent has created repositories. `tree` does not contain them. */
+  readonly staged: StagedWork;
+  /** Paths of nested repositories that the agent created. `tree` excludes them. */
   readonly nested: readonly string[];
-  /** Environment variables with which git can read the clone's objects. */
-  readonly borrowed: Record<string, string>;
+  /** Environment variables that give git read access to the clone's objects. */
+  readonly cloneObjectsEnv: Record<string, string>;
 }
 
-/** What the agent's branch contains since the base. */
+/** The history of the agent's branch since the base. */
 export interface BranchHistory {
   /** The agent's own commits, oldest first. */
-  readonly own: readonly Commit[];
-  /** The commits of the remote repository that the work builds on: the base, and what was merged. */
+  readonly agentCommits: readonly Commit[];
+  /** The remote commits that the work builds on: the base, and any merged commits. */
   readonly parents: readonly [CommitId, ...CommitId[]];
 }
 
-export interface Staged {
-  /** For git commands on the index. */
+export interface StagedWork {
+  /** Options for running git on the peer's private index. */
   readonly index: GitOptions;
-  readonly inBase: readonly IndexFile[];
+  readonly baseFiles: readonly IndexFile[];
   readonly files: readonly IndexFile[];
-  /** Repositories that the agent created in the clone. */
+  /** Nested repositories that the agent created in the clone. */
   readonly nested: readonly IndexFile[];
-  /** Conflicts without markers: the file still has the version of one side. */
+  /** Unresolved conflicts without markers: the file still equals one side. */
   readonly unresolved: readonly string[];
   /**
-   * Files that are different in the clone: the agent changed the mode only in the index, its checkout is sparse, or it
-   * used another encoding.
+   * Files whose staged version differs from the work tree: a mode changed only in the index, a sparse checkout, or
+   * another encoding.
    */
-  readonly notInClone: readonly string[];
+  readonly differFromWorkTree: readonly string[];
 }

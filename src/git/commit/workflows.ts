@@ -1,56 +1,60 @@
 import { join } from 'node:path';
-import { harmlessLine } from '../../base/harmless.ts';
-import { type CommitId, shortTask, type TaskId } from '../../protocol/values/ids.ts';
+import { sanitizeLineForForge } from '../../base/harmless.ts';
+import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { commitTree, readMessage } from './commit.ts';
-import { ownChanges } from './staging/index-files.ts';
+import { pathsChangedFromAllParents } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
- * Files and folders that tell CI what to run. CI reads them from every branch that is pushed, and runs them with the
- * repository's secrets before anybody has reviewed them. So changes to them are published only if a person allows it.
+ * Paths of CI configuration. CI runs these files from every pushed branch, with the repository's secrets and before any
+ * review. So changes to them are published only if the user allows it.
  *
- * Scripts that a workflow calls are not listed: any file of a project could be one. A project that runs them with
- * secrets on every branch trusts everybody who can push.
+ * Scripts that a workflow calls are not listed, because any file could be such a script. A project that runs scripts
+ * with secrets on every branch already trusts everyone with push access.
  */
 const workflowPaths: readonly string[] = [
-  // GitHub Actions; Gitea and Forgejo run these too. Existing workflows hand their token and secrets to local actions.
+  // GitHub Actions, also run by Gitea and Forgejo. Local actions are included because workflows pass them their token
+  // and secrets.
   ...['.github/workflows', '.github/actions', '.gitea/workflows', '.forgejo/workflows'],
   ...['.gitlab-ci.yml', 'bitbucket-pipelines.yml', 'azure-pipelines.yml', '.build.yml', '.builds'],
-  // Services that run outside of the forge.
+  // External CI services.
   ...['.circleci', '.travis.yml', '.buildkite', 'Jenkinsfile', '.cirrus.yml', '.drone.yml'],
   ...['.woodpecker', '.woodpecker.yml', '.woodpecker.yaml', '.semaphore', 'appveyor.yml'],
 ];
 
-export const isWorkflow = (path: string): boolean => workflowPaths.some((one) => `${path}/`.startsWith(`${one}/`));
+export const isWorkflow = (path: string): boolean =>
+  workflowPaths.some((workflowPath) => `${path}/`.startsWith(`${workflowPath}/`));
 
-/** Changes that are not published. */
-export interface LeftOut {
+/** Workflow changes that are excluded from the published commit. */
+export interface ExcludedChanges {
   readonly files: readonly string[];
-  /** For `git apply`, on top of what is published. */
+  /** A patch for `git apply`, on top of the published commit. */
   readonly patch: string;
 }
 
-export type Publishable =
-  | { readonly commit: CommitId; readonly leftOut: LeftOut | null }
-  /** Nothing else was changed. */
-  | { readonly commit: null; readonly leftOut: LeftOut };
+export type PublishableCommit =
+  | { readonly commit: CommitId; readonly leftOut: ExcludedChanges | null }
+  /** Only workflows changed, so there is nothing to publish. */
+  | { readonly commit: null; readonly leftOut: ExcludedChanges };
 
 /**
- * Removes changes to workflows from the commit in `publishDir`, and from the clone. Checkpoints keep them, so a peer that
- * publishes the work after a crash shows the same patch. @throws GitError.
+ * Removes workflow changes from the commit in `publishDir` and from the clone. Checkpoints keep these changes, so a
+ * peer that publishes the work after a crash shows the same patch.
+ *
+ * @throws GitError.
  */
-export async function leaveOutWorkflows(
+export async function excludeWorkflowChanges(
   request: SnapshotRequest,
   { commit, parents }: CommittedWork,
-): Promise<Publishable> {
+): Promise<PublishableCommit> {
   const { clone, publishDir: gitDir, scratch, base, identity, signal } = request;
-  const inPublish: GitOptions = { gitDir, signal };
-  const files = await changedWorkflows(parents, commit, inPublish);
+  const options: GitOptions = { gitDir, signal };
+  const files = await changedWorkflows(parents, commit, options);
   if (files.length === 0) return { commit, leftOut: null };
   const index: GitOptions = {
-    ...inPublish,
+    ...options,
     cwd: clone,
     env: { GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'workflows-index') },
   };
@@ -58,25 +62,28 @@ export async function leaveOutWorkflows(
   const paths = workflowPaths.filter((path) => files.some((file) => `${file}/`.startsWith(`${path}/`)));
   await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--worktree', '--', ...paths], index);
   const tree = (await git(['write-tree'], index)).stdout;
-  const leftOut = { files, patch: await readPatch(tree, commit, inPublish) };
-  if (tree === (await git(['rev-parse', `${base}^{tree}`], inPublish)).stdout) return { commit: null, leftOut };
-  const message = await readMessage(commit, inPublish);
-  const trailers = [`Mesh-Left-Out: ${harmlessLine(files.join(', '), 500)}`];
-  return { commit: await commitTree(identity, { message, trailers, tree, parents }, inPublish), leftOut };
+  const leftOut = { files, patch: await readPatch(tree, commit, options) };
+  if (tree === (await git(['rev-parse', `${base}^{tree}`], options)).stdout) return { commit: null, leftOut };
+  const message = await readMessage(commit, options);
+  const trailers = [`Mesh-Left-Out: ${sanitizeLineForForge(files.join(', '), 500)}`];
+  return { commit: await commitTree(identity, { message, trailers, tree, parents }, options), leftOut };
 }
 
-/** What comes from a merged branch has been reviewed there. */
+/** Returns the changed workflow files. Ignores changes from a merged branch, which were reviewed there. */
 export const changedWorkflows = (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
-  ownChanges(parents, commit, options, workflowPaths);
+  pathsChangedFromAllParents(parents, commit, options, workflowPaths);
 
 async function readPatch(from: string, to: string, options: GitOptions): Promise<string> {
-  const plain = ['--binary', '--no-renames', '--no-color', '--no-ext-diff', '--no-textconv'];
-  return `${(await git(['diff', ...plain, from, to], options)).stdout}\n`;
+  const diffFlags = ['--binary', '--no-renames', '--no-color', '--no-ext-diff', '--no-textconv'];
+  return `${(await git(['diff', ...diffFlags, from, to], options)).stdout}\n`;
 }
 
-/** This failure is final, because another attempt would have nothing to publish either. */
-export function onlyWorkflows(task: TaskId): WorkspaceError {
-  const id = shortTask(task);
+/**
+ * Creates the error for work that changes only workflows. The error is permanent: a retry would have nothing to publish
+ * either.
+ */
+export function onlyWorkflowsError(task: TaskId): WorkspaceError {
+  const id = shortTaskId(task);
   const fix = `review the patch in \`peer logs ${id}\`, then run \`peer retry ${id} --allow-workflows\``;
   return new WorkspaceError('only-workflows', `only CI workflows were changed, which needs --allow-workflows: ${fix}`);
 }

@@ -1,46 +1,51 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { found, holds, line } from '../git-answers.ts';
-import { commitOf, type LocalClone } from './clone.ts';
+import { gitOutput, gitOutputOrNull, gitSucceeds } from '../git-answers.ts';
+import { type LocalClone, resolveCommit } from './clone.ts';
 
-export interface CheckedOut {
+export interface CheckoutResult {
   readonly branch: string;
-  /** Why git has not switched to the branch, in its own words. Null if it has. */
-  readonly obstacle: string | null;
+  /** The reason why git could not switch to the branch. Null if the switch succeeded. */
+  readonly switchError: string | null;
 }
 
 /**
- * Makes a branch for the commit and switches to it. Nothing of the person's is lost: a branch with their own commits
- * is never reset, and git refuses to overwrite a changed, new or ignored file.
+ * Creates a branch for the commit and switches to it. Never loses the user's work: a branch with their commits is not
+ * reset, and git refuses to overwrite a modified, untracked or ignored file. If the name is taken, tries
+ * `<name>-local-2` and so on.
  */
-export async function checkOut(clone: LocalClone, wanted: string, commit: CommitId): Promise<CheckedOut> {
+export async function checkOut(clone: LocalClone, preferredName: string, commit: CommitId): Promise<CheckoutResult> {
   const { options } = clone;
-  for (let number = 1; ; number += 1) {
-    const branch = number === 1 ? wanted : `${wanted}-local-${number}`;
-    const tip = await commitOf(`refs/heads/${branch}`, options);
-    const contains = (a: string, b: string) => holds(['merge-base', '--is-ancestor', b, a], options);
-    const worktree = await line(['for-each-ref', '--format=%(worktreepath)', `refs/heads/${branch}`], options);
+  for (let suffix = 1; ; suffix += 1) {
+    const branch = suffix === 1 ? preferredName : `${preferredName}-local-${suffix}`;
+    const tip = await resolveCommit(`refs/heads/${branch}`, options);
+    const contains = (a: string, b: string) => gitSucceeds(['merge-base', '--is-ancestor', b, a], options);
+    const worktree = await gitOutput(['for-each-ref', '--format=%(worktreepath)', `refs/heads/${branch}`], options);
     if (worktree !== '' && worktree !== clone.root) continue;
-    if (tip !== null && (await contains(tip, commit))) return { branch, obstacle: await switchTo(clone, [branch]) };
-    // A later checkpoint replaces an earlier one, and is not its descendant.
-    const placed = `branch.${branch}.peerCommit`;
-    const isOurs = tip === null || tip === (await found(['config', placed], options)) || (await contains(commit, tip));
-    if (!isOurs) continue;
-    const obstacle = await switchTo(clone, ['--force-create', branch, commit]);
-    // The current branch cannot move without its files.
-    if (obstacle !== null && worktree !== '') continue;
-    if (obstacle !== null) await git(['branch', '--force', '--', branch, commit], options);
-    await git(['config', placed, commit], options);
-    return { branch, obstacle };
+    if (tip !== null && (await contains(tip, commit))) return { branch, switchError: await switchTo(clone, [branch]) };
+    // This config key records the commit that we last put on the branch. Ancestry is not enough: a later checkpoint
+    // does not descend from an earlier one.
+    const configKey = `branch.${branch}.peerCommit`;
+    const canReset =
+      tip === null || tip === (await gitOutputOrNull(['config', configKey], options)) || (await contains(commit, tip));
+    if (!canReset) continue;
+    const switchError = await switchTo(clone, ['--force-create', branch, commit]);
+    // The current branch cannot be moved without updating the work tree, so try the next name.
+    if (switchError !== null && worktree !== '') continue;
+    if (switchError !== null) await git(['branch', '--force', '--', branch, commit], options);
+    await git(['config', configKey, commit], options);
+    return { branch, switchError };
   }
 }
 
+/** Runs `git switch`. Returns null on success, or the reason for the failure. */
 async function switchTo({ options }: LocalClone, args: readonly string[]): Promise<string | null> {
-  const alone = await git(
+  const unreferencedCommits = await git(
     ['rev-list', '-1', '--ignore-missing', 'HEAD', '--not', '--branches', '--remotes', '--tags'],
     options,
   );
-  if (alone.stdout !== '') return 'your detached HEAD has commits that are on no branch (`git branch NAME` keeps them)';
+  if (unreferencedCommits.stdout !== '')
+    return 'your detached HEAD has commits that are on no branch (`git branch NAME` keeps them)';
   try {
     await git(['switch', '--quiet', '--no-guess', '--no-overwrite-ignore', ...args], options);
     return null;

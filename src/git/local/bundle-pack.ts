@@ -4,31 +4,41 @@ import { pipeline } from 'node:stream/promises';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { sessionRef } from '../bundle.ts';
 import { type GitOptions, git } from '../git.ts';
-import { refusal } from './clone.ts';
+import { cloneStateError } from './clone.ts';
 
 /** A checkpoint, split into its header and its objects. */
 export interface BundlePack {
   readonly file: string;
-  /** The commits of the repository that its objects build on. */
+  /** The commits that a repository must have before it can import the pack. */
   readonly prerequisites: readonly CommitId[];
   readonly session: CommitId | null;
 }
 
-const mostHeaderBytes = 256 * 1024;
+const maxHeaderBytes = 256 * 1024;
 
-/** Copies the objects of a bundle to `file`. The peer may remove the bundle once a newer checkpoint arrives. */
+/**
+ * Copies a bundle's packfile to `file` and parses the header. The copy is needed because the peer may delete the bundle
+ * when a newer checkpoint arrives.
+ */
 export async function splitBundle(bundle: string, file: string): Promise<BundlePack> {
   const handle = await open(bundle);
-  const { buffer } = await handle.read({ buffer: Buffer.alloc(mostHeaderBytes) }).finally(() => handle.close());
-  const end = buffer.indexOf('\n\n');
-  if (end < 0) throw refusal('the saved work is not a git bundle');
-  await pipeline(createReadStream(bundle, { start: end + 2 }), createWriteStream(file));
-  const header = buffer.toString('latin1', 0, end);
-  const ids = (pattern: RegExp) => [...header.matchAll(pattern)].map(([, id]) => commitIdSchema.parse(id));
-  return { file, prerequisites: ids(/^-(\w+)/gm), session: ids(new RegExp(`^(\\w+) ${sessionRef}$`, 'gm'))[0] ?? null };
+  const { buffer } = await handle.read({ buffer: Buffer.alloc(maxHeaderBytes) }).finally(() => handle.close());
+  const headerEnd = buffer.indexOf('\n\n');
+  if (headerEnd < 0) throw cloneStateError('the saved work is not a git bundle');
+  await pipeline(createReadStream(bundle, { start: headerEnd + 2 }), createWriteStream(file));
+  const header = buffer.toString('latin1', 0, headerEnd);
+  const matchCommitIds = (pattern: RegExp) => [...header.matchAll(pattern)].map(([, id]) => commitIdSchema.parse(id));
+  return {
+    file,
+    prerequisites: matchCommitIds(/^-(\w+)/gm),
+    session: matchCommitIds(new RegExp(`^(\\w+) ${sessionRef}$`, 'gm'))[0] ?? null,
+  };
 }
 
-/** Adds the objects to a repository, and checks each. Unlike a fetch, this needs no history below the prerequisites. */
+/**
+ * Verifies the pack's objects and adds them to a repository. Unlike a fetch, this needs no history beyond the
+ * prerequisites.
+ */
 export async function importPack({ file }: BundlePack, options: GitOptions): Promise<void> {
   await git(['index-pack', '--stdin', '--fix-thin', '--strict'], { ...options, inputFile: file });
 }

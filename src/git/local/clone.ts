@@ -1,20 +1,20 @@
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { found, line } from '../git-answers.ts';
+import { gitOutput, gitOutputOrNull } from '../git-answers.ts';
 
-/** The clone or linked worktree that a person works in. Commands run there with their configuration, but without hooks. */
+/** The clone or linked worktree that a user works in. git runs there with the user's config, but without hooks. */
 export interface LocalClone {
   readonly root: string;
-  /** Shared by all worktrees. */
+  /** The git directory that all worktrees share. */
   readonly commonDir: string;
   readonly options: GitOptions;
 }
 
-/** Null if the folder is not in a working tree. */
-export async function localClone(cwd: string): Promise<LocalClone | null> {
+/** Returns the clone that contains `cwd`, or null if `cwd` is not in a work tree. */
+export async function findLocalClone(cwd: string): Promise<LocalClone | null> {
   try {
     const args = ['rev-parse', '--path-format=absolute', '--show-toplevel', '--git-common-dir'];
-    const [root = '', commonDir = ''] = (await line(args, { cwd, asPerson: true })).split('\n');
+    const [root = '', commonDir = ''] = (await gitOutput(args, { cwd, asPerson: true })).split('\n');
     return { root, commonDir, options: { cwd: root, asPerson: true } };
   } catch (error) {
     if (error instanceof GitError && error.code === 'failed') return null;
@@ -22,7 +22,8 @@ export async function localClone(cwd: string): Promise<LocalClone | null> {
   }
 }
 
-export async function remotesOf({
+/** Lists the clone's remotes, with `origin` first. */
+export async function listRemotes({
   options,
 }: LocalClone): Promise<readonly { readonly name: string; readonly url: string }[]> {
   const { stdout } = await git(['remote', '--verbose'], options);
@@ -30,9 +31,9 @@ export async function remotesOf({
   return remotes.toSorted((a, b) => Number(b.name === 'origin') - Number(a.name === 'origin'));
 }
 
-/** Null if there is no such commit. */
-export const commitOf = (name: string, options: GitOptions): Promise<string | null> =>
-  found(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options);
+/** Resolves a revision to a commit id. Returns null if there is no such commit. */
+export const resolveCommit = (name: string, options: GitOptions): Promise<string | null> =>
+  gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options);
 
-/** The state of a clone does not allow what the person wants. The message ends with the fix. */
-export const refusal = (message: string): CliError => new CliError(ExitCodes.usage, message);
+/** Creates a usage error for a clone whose state prevents the command. End the message with the fix. */
+export const cloneStateError = (message: string): CliError => new CliError(ExitCodes.usage, message);

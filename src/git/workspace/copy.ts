@@ -1,39 +1,52 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { Places } from '../../sandbox/sandbox.ts';
-import { cloneMirror, inClone } from '../clone.ts';
-import { foldersIn } from '../folders.ts';
-import { git, quietFetch } from '../git.ts';
+import type { AttemptPaths } from '../../sandbox/sandbox.ts';
+import { cloneGitOptions, cloneMirror } from '../clone.ts';
+import { attemptPaths } from '../folders.ts';
+import { git, quietFetchArgs } from '../git.ts';
 
-/** The folders of an agent that only reads. */
-export interface Copy {
+/** The folders of an agent that only reads the code, such as a reviewer. */
+export interface DisposableClone {
   readonly cwd: string;
   readonly folder: string;
   readonly sessionDir: string;
-  readonly places: Places;
+  readonly places: AttemptPaths;
 }
 
-export interface CopyRequest {
+export interface DisposableCloneRequest {
   readonly root: string;
-  /** See `Places`. */
+  /** The repository's name. A sandbox mounts the clone at `/code/<name>`. */
   readonly name: string;
   readonly mirrorDir: string;
-  /** The repository with the commit. */
+  /** The repository that contains the commit. */
   readonly from: string;
   readonly commit: CommitId;
   readonly signal: AbortSignal;
 }
 
-/** Checks a commit out in a clone of its own. */
-export async function makeCopy({ root, name, mirrorDir, from, commit, signal }: CopyRequest): Promise<Copy> {
-  const { clone, folder, sessionDir } = foldersIn(root);
-  for (const one of [folder, sessionDir]) await mkdir(one);
+/** Checks out a commit in a separate, disposable clone. */
+export async function createDisposableClone({
+  root,
+  name,
+  mirrorDir,
+  from,
+  commit,
+  signal,
+}: DisposableCloneRequest): Promise<DisposableClone> {
+  const { clone, folder, sessionDir } = attemptPaths(root);
+  for (const dir of [folder, sessionDir]) await mkdir(dir);
   await cloneMirror(clone, mirrorDir, signal);
-  const own = inClone(clone, signal);
-  // Only this version of the protocol gives out a commit that has no branch.
-  await git(['-c', 'protocol.version=2', ...quietFetch, '--', from, commit], own);
-  await git(['checkout', '--quiet', '--detach', commit], own);
-  const places = { clone, name, writable: [folder, sessionDir], readable: [mirrorDir], own: join(root, 'sandbox') };
+  const options = cloneGitOptions(clone, signal);
+  // Only protocol version 2 can fetch a commit that is on no branch.
+  await git(['-c', 'protocol.version=2', ...quietFetchArgs, '--', from, commit], options);
+  await git(['checkout', '--quiet', '--detach', commit], options);
+  const places = {
+    clone,
+    name,
+    writable: [folder, sessionDir],
+    readable: [mirrorDir],
+    stateDir: join(root, 'sandbox'),
+  };
   return { cwd: clone, folder, sessionDir, places };
 }

@@ -1,45 +1,46 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { shortTask, type TaskId } from '../../protocol/values/ids.ts';
-import { commitSession, packCheckpoint, type Saved } from '../bundle.ts';
+import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { commitSession, packCheckpoint, type SavedCheckpoint } from '../bundle.ts';
 import { saveSnapshot } from '../commit/snapshot.ts';
 import { WorkspaceError } from '../errors.ts';
-import { foldersIn } from '../folders.ts';
-import { readArtifacts, readRecord } from './attempt-record.ts';
-import { listKept } from './kept.ts';
-import { signatureOf, type TitledAttempt } from './workspace-parts.ts';
+import { attemptPaths } from '../folders.ts';
+import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
+import { listRetainedWorkspaces } from './kept.ts';
+import { commitMetadataOf, type TitledAttempt } from './workspace-parts.ts';
 
-/** The attempt continues the work. */
-export interface KeptRequest extends TitledAttempt {
-  /** The folder that contains this PC's kept folders. */
+/** Describes the new attempt that continues the retained work. */
+export interface PackRetainedRequest extends TitledAttempt {
+  /** The folder that contains this PC's retained workspaces. */
   readonly workFolder: string;
   readonly mirrorDir: string;
-  /** The folder to create for the checkpoint's file. */
+  /** The folder to create for the checkpoint file. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
-const notHere = (task: TaskId): WorkspaceError =>
-  new WorkspaceError('bad-checkpoint', `the work of task ${shortTask(task)} is not on this PC`);
+const workNotFoundError = (task: TaskId): WorkspaceError =>
+  new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(task)} is not on this PC`);
 
 /**
- * Makes a checkpoint from the folder that an earlier task left on this PC. The checkpoint is not copied to other PCs,
- * so it may have any size. The folder is kept, because it may contain more than the files, such as a stash.
+ * Creates a checkpoint from the workspace that an earlier task left on this PC. The checkpoint stays local, so it has
+ * no size limit. The workspace is not deleted, because it may hold more than the files, such as a stash.
+ *
  * @throws GitError and WorkspaceError.
  */
-export async function packKept(from: TaskId, request: KeptRequest): Promise<Saved> {
+export async function packRetainedWork(sourceTask: TaskId, request: PackRetainedRequest): Promise<SavedCheckpoint> {
   const { workFolder, mirrorDir, scratch, signal } = request;
-  const path = (await listKept(workFolder)).find((one) => one.task === from)?.path;
-  const record = path === undefined ? null : await readRecord(path);
-  if (path === undefined || record === null) throw notHere(from);
+  const path = (await listRetainedWorkspaces(workFolder)).find((workspace) => workspace.task === sourceTask)?.path;
+  const record = path === undefined ? null : await readAttemptRecord(path);
+  if (path === undefined || record === null) throw workNotFoundError(sourceTask);
   const { base, start = base, merged } = record;
-  const { clone, sessionDir } = foldersIn(path);
+  const { clone, sessionDir } = attemptPaths(path);
   const [gitDir, file] = [join(scratch, 'repository.git'), join(scratch, 'bundle')];
   await mkdir(scratch);
   const withSession = record.session !== null && record.session === request.session;
   const session = withSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;
-  const { commit, parents: known } = await saveSnapshot({
-    ...signatureOf(request),
+  const { commit, parents } = await saveSnapshot({
+    ...commitMetadataOf(request),
     clone,
     publishDir: gitDir,
     mirrorDir,
@@ -51,7 +52,16 @@ export async function packKept(from: TaskId, request: KeptRequest): Promise<Save
     submodules: new Map(),
     artifacts: await readArtifacts(path),
   });
-  const packed = await packCheckpoint({ gitDir, base, known, commit, session, file, maxBytes: Infinity, signal });
+  const packed = await packCheckpoint({
+    gitDir,
+    base,
+    remoteCommits: parents,
+    commit,
+    session,
+    file,
+    maxBytes: Infinity,
+    signal,
+  });
   if (packed === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);
   return { file, base, commit, withSession: session !== null };
 }

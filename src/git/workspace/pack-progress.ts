@@ -6,11 +6,11 @@ import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { saveSnapshot } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
-import { removeBlockers, removeFolder } from '../folders.ts';
+import { removeBlockingFifos, removeFolder } from '../folders.ts';
 import type { PackedWork, SaveOptions } from './workspace-parts.ts';
 
 export interface PackProgressRequest {
-  /** An empty folder for the bundle. It contains `request.scratch`. */
+  /** An empty folder for the bundle. `request.scratch` is created inside it. */
   readonly folder: string;
   readonly request: SnapshotRequest;
   /** The commit to save, and its repository. Null for the current state of the clone. */
@@ -18,11 +18,11 @@ export interface PackProgressRequest {
   readonly sessionDir: string;
 }
 
-/** Packs the work and the session into a bundle. Null if there is nothing to save; the folder is then removed. */
-export async function packProgress(pack: PackProgressRequest, saving: SaveOptions): Promise<PackedWork | null> {
+/** Packs the work and the session into a bundle. If there is nothing to save, removes the folder and returns null. */
+export async function packProgress(pack: PackProgressRequest, options: SaveOptions): Promise<PackedWork | null> {
   const discard = (): Promise<void> => removeFolder(pack.folder);
   try {
-    const packed = await writeBundle(pack, saving);
+    const packed = await writeBundle(pack, options);
     if (packed === null) await discard();
     return packed && { ...packed, discard };
   } catch (error) {
@@ -39,22 +39,32 @@ async function writeBundle(
   const file = join(folder, 'bundle');
   await mkdir(scratch);
   const gitDir = committed?.gitDir ?? request.publishDir;
-  const read = async () => {
-    if (committed === null) await removeBlockers(clone, sessionDir);
+  const captureState = async () => {
+    if (committed === null) await removeBlockingFifos(clone, sessionDir);
     return {
       session: hasSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null,
       saved: committed ?? (await saveSnapshot(request)),
     };
   };
-  // A commit was made once the agent had ended, so there is nothing to pause.
-  const { session, saved } = await (committed === null ? whileSuspended(read) : read());
-  const { commit, parents: known } = saved;
+  // A commit exists only after the agent has exited, so there are no processes to suspend.
+  const { session, saved } = await (committed === null ? whileSuspended(captureState) : captureState());
+  const { commit, parents } = saved;
   const maxBytes = finished ? Limits.finishedWork : Limits.checkpoint;
-  // Other PCs get the file. `snapshot` has searched its own commits already.
-  const [leak] = committed === null ? await findLeaks({ gitDir, commit, known, lent, signal }) : [];
+  // Scan for secrets, because the bundle goes to other PCs. `snapshot` has already scanned its own commits.
+  const [leak] = committed === null ? await findLeaks({ gitDir, commit, remoteCommits: parents, lent, signal }) : [];
   if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
-  const [inSession = null] = session === null ? [] : await findLeaks({ gitDir, commit: session, known, signal });
-  const safeSession = inSession === null ? session : null;
-  const packed = await packCheckpoint({ gitDir, base, known, commit, session: safeSession, file, maxBytes, signal });
-  return packed && { commit, file, secretInSession: inSession?.secret ?? null, ...packed };
+  const [sessionLeak = null] =
+    session === null ? [] : await findLeaks({ gitDir, commit: session, remoteCommits: parents, signal });
+  const safeSession = sessionLeak === null ? session : null;
+  const packed = await packCheckpoint({
+    gitDir,
+    base,
+    remoteCommits: parents,
+    commit,
+    session: safeSession,
+    file,
+    maxBytes,
+    signal,
+  });
+  return packed && { commit, file, secretInSession: sessionLeak?.secret ?? null, ...packed };
 }

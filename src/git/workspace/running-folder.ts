@@ -2,25 +2,33 @@ import { createHash } from 'node:crypto';
 import { mkdir, realpath, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 
-/** Beside the first dot-folder of the state folder's path: usually `~/issue-mesh-work`. */
-const visibleName = 'issue-mesh-work';
+/**
+ * Name of the folder for active clones. It is a sibling of the first dot-folder in the state folder's path: usually
+ * `~/issue-mesh-work`.
+ */
+const visibleFolderName = 'issue-mesh-work';
 
 /**
- * Where the clones of a state folder lie if no sandbox gives them another path. Many tools ignore every path with a
- * dot-folder, such as `~/.issue-mesh`. Null if the state folder has none, or is on another disk.
+ * Returns a location for clones whose path has no dot-folder, because many tools ignore paths such as `~/.issue-mesh`.
+ * Used when no sandbox remaps the path. Returns null if the state folder's path has no dot-folder, or if the location
+ * is on another disk.
  */
 export async function visibleFolder(home: string, purpose: string): Promise<string | null> {
-  const real = await realpath(home).catch(() => null);
-  const at = real?.indexOf(`${sep}.`) ?? -1;
-  if (real === null || at <= 0) return null;
-  const parent = real.slice(0, at);
-  // Unsaved work is kept by renaming its folder into the state folder.
-  if ((await stat(parent)).dev !== (await stat(real)).dev) return null;
-  return join(parent, visibleName, createHash('sha256').update(`${purpose} ${real}`).digest('hex').slice(0, 6));
+  const realHome = await realpath(home).catch(() => null);
+  const dotFolderIndex = realHome?.indexOf(`${sep}.`) ?? -1;
+  if (realHome === null || dotFolderIndex <= 0) return null;
+  const parent = realHome.slice(0, dotFolderIndex);
+  // Both must be on the same disk: unsaved work is retained by renaming its folder into the state folder.
+  if ((await stat(parent)).dev !== (await stat(realHome)).dev) return null;
+  return join(
+    parent,
+    visibleFolderName,
+    createHash('sha256').update(`${purpose} ${realHome}`).digest('hex').slice(0, 6),
+  );
 }
 
-/** Creates the visible folder. Where that is not possible, returns `fallback` in the state folder. */
-export async function runningFolder(home: string, purpose: string, fallback: string): Promise<string> {
+/** Creates and returns the visible folder. Returns `fallback`, inside the state folder, if that is not possible. */
+export async function createRunningFolder(home: string, purpose: string, fallback: string): Promise<string> {
   const folder = await visibleFolder(home, purpose);
   if (folder === null) return fallback;
   return mkdir(folder, { recursive: true, mode: 0o700 }).then(
@@ -29,8 +37,8 @@ export async function runningFolder(home: string, purpose: string, fallback: str
   );
 }
 
-/** The visible folder exists only while something runs in it. */
+/** Removes the visible folder and its parent if they are empty, so that they exist only while in use. */
 export async function removeIfEmpty(folder: string): Promise<void> {
-  if (!dirname(folder).endsWith(`${sep}${visibleName}`)) return;
-  for (const one of [folder, dirname(folder)]) await rmdir(one).catch(() => {});
+  if (!dirname(folder).endsWith(`${sep}${visibleFolderName}`)) return;
+  for (const dir of [folder, dirname(folder)]) await rmdir(dir).catch(() => {});
 }

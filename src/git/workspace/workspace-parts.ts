@@ -1,31 +1,34 @@
-import { branchOf, type Task } from '../../protocol/record.ts';
+import { resultBranchOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { Packed } from '../bundle.ts';
-import type { Checks, GitIdentity } from '../commit/commit.ts';
-import type { Custom } from '../commit/sign-off.ts';
+import type { PackedCheckpoint } from '../bundle.ts';
+import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
+import type { CommitConventions } from '../commit/sign-off.ts';
 import type { IndexFile } from '../commit/staging/index-files.ts';
 import type { Submodules } from '../commit/submodules.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
-import type { Base, Borrowed, Mirrors } from '../mirror.ts';
+import type { Base, MirrorHandle, Mirrors } from '../mirror.ts';
 
 /** The attempt that a workspace is for. */
 export interface Attempt {
   readonly task: Task;
   readonly attempt: number;
-  /** What the task answers: see `eventOf`. */
+  /** Identifies the event that the task responds to. See `eventOf`. */
   readonly event: string;
   readonly identity: GitIdentity;
   readonly coAuthor: GitIdentity | null;
-  /** The format of the executor's session; null if it keeps none. */
+  /** The format of the executor's session. Null if the executor has no sessions. */
   readonly session: string | null;
 }
 
-/** An attempt with the task's title in the style of the repository, for work that the agent has not committed itself. */
+/**
+ * An attempt plus the task's title in the repository's commit style. The title is used for work that the agent did not
+ * commit.
+ */
 export type TitledAttempt = Attempt & { readonly title: string };
 
-/** What the commits of an attempt say. */
-export const signatureOf = ({ task, title, attempt, event, identity, coAuthor }: TitledAttempt) => ({
+/** Returns the metadata for an attempt's commits. */
+export const commitMetadataOf = ({ task, title, attempt, event, identity, coAuthor }: TitledAttempt) => ({
   title,
   task: task.id,
   attempt,
@@ -34,25 +37,25 @@ export const signatureOf = ({ task, title, attempt, event, identity, coAuthor }:
   coAuthor,
   verified: null,
   review: null,
-  branch: branchOf(task),
+  branch: resultBranchOf(task),
   allowWorkflows: task.body.allowWorkflows ?? false,
   isOnGitHub: task.body.repository.type === 'github',
   about: `${task.body.title}\n${task.body.prompt}`,
 });
 
-export interface WorkspaceParts extends TitledAttempt {
-  readonly custom: Custom;
+export interface WorkspaceContext extends TitledAttempt {
+  readonly custom: CommitConventions;
   readonly root: string;
-  /** Keeps the folder instead of removing it. Returns its new path. */
-  readonly keep: () => Promise<string>;
+  /** Retains the folder instead of deleting it. Returns its new path. */
+  readonly retain: () => Promise<string>;
   readonly base: Base;
   readonly files: readonly IndexFile[];
-  /** The commit that was merged into the clone for the agent, which resolves the conflicts. */
+  /** The commit that was merged into the clone so that the agent can resolve the conflicts. */
   readonly merged: CommitId | null;
-  readonly mirror: Borrowed;
+  readonly mirror: MirrorHandle;
   readonly mirrors: Mirrors;
   readonly remote: GitRemote;
-  /** Fetches into the mirror. Returns whether that was possible. */
+  /** Fetches into the mirror. Returns false if the fetch failed. */
   readonly refresh: (signal: AbortSignal) => Promise<boolean>;
   readonly submodules: Submodules;
   readonly usesLfs: boolean;
@@ -62,27 +65,27 @@ export interface WorkspaceParts extends TitledAttempt {
   readonly cwd: string;
   /** Whether the clone contains the work of an earlier attempt. */
   readonly isContinued: boolean;
-  /** As in `Workspace`. */
+  /** See `Workspace.changedSince`. */
   readonly changedSince: readonly string[] | null;
-  /** Null if no checkpoint contains what the attempt starts with. */
+  /** Null if no checkpoint contains the attempt's starting state. */
   readonly saved: RestoredWork | null;
 }
 
 /** The saved work that a workspace continues from. */
-export interface RestoredWork extends Checks {
-  /** As in `PackedWork`. */
+export interface RestoredWork extends CommitChecks {
+  /** Identifies the saved content. See `PackedWork`. */
   readonly content: string;
   readonly tree: string;
 }
 
 export interface CommitOrigin extends CommittedWork {
   readonly base: CommitId;
-  readonly custom: Custom;
-  /** For work that has several commits. */
+  readonly custom: CommitConventions;
+  /** The overall title, used if the work has several commits. */
   readonly title: string;
-  /** The branch whose history was replaced while the agent worked. */
+  /** The base branch, if its history was rewritten while the agent worked. */
   readonly movedFrom: string | null;
-  /** What snapshots have left out: see `withoutLeftovers`. */
+  /** Leftover files that snapshots excluded. See `leftovers.ts`. */
   readonly leftBehind: readonly string[];
 }
 
@@ -90,17 +93,17 @@ export interface SaveOptions {
   readonly hasSession: boolean;
   /** The commit to save; null for the current state of the clone. */
   readonly commit: CommitId | null;
-  /** Whether only publishing is left. */
+  /** True if the work is complete and only needs publishing. */
   readonly finished: boolean;
-  /** Runs `read` while all processes of the agent are stopped. */
+  /** Runs `read` while all the agent's processes are suspended. */
   readonly whileSuspended: <T>(read: () => Promise<T>) => Promise<T>;
 }
 
-export interface PackedWork extends Packed {
+export interface PackedWork extends PackedCheckpoint {
   readonly commit: CommitId;
-  /** If the session was left out because it contains a secret: where the secret is from. */
+  /** The source of a secret that was found in the session, which was therefore excluded. Null if there is none. */
   readonly secretInSession: string | null;
-  /** Move it elsewhere before calling `discard`. */
+  /** Path of the bundle. Move the file elsewhere before calling `discard`. */
   readonly file: string;
   readonly discard: () => Promise<void>;
 }

@@ -1,45 +1,45 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { Places } from '../../sandbox/sandbox.ts';
-import { inClone, nameOf } from '../clone.ts';
-import { notesAbout } from '../clone-notes.ts';
+import type { AttemptPaths } from '../../sandbox/sandbox.ts';
+import { cloneFolderName, cloneGitOptions } from '../clone.ts';
+import { cloneNotes } from '../clone-notes.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
-import { othersIn, unpublishedFiles } from '../commit/checks/unpublished.ts';
+import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
-import { moveToNewHistory, replacementOf } from '../commit/rewritten.ts';
+import { findForcePushedTip, moveToNewHistory } from '../commit/rewritten.ts';
 import { changesSince, readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
-import { type IndexFile, stagedFilesIn } from '../commit/staging/index-files.ts';
+import { type IndexFile, listIndexFiles } from '../commit/staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
-import { leaveOutWorkflows, type Publishable } from '../commit/workflows.ts';
-import { foldersIn, makeReadable, removeFolder, sizeOnDisk, whileAside } from '../folders.ts';
-import { type Base, type Borrowed, hasBranch } from '../mirror.ts';
-import { writeArtifacts, writeRecord } from './attempt-record.ts';
-import { type Baseline, baselineOf, type PlainClone, withPlainClone } from './baseline.ts';
-import { type Copy, makeCopy } from './copy.ts';
+import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
+import { attemptPaths, makeReadable, removeFolder, sizeOnDisk, withFilesMovedAside } from '../folders.ts';
+import { type Base, hasBranch, type MirrorHandle } from '../mirror.ts';
+import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
+import { type Baseline, findBaseline, type PristineClone, withPristineClone } from './baseline.ts';
+import { createDisposableClone, type DisposableClone } from './copy.ts';
 import { packProgress } from './pack-progress.ts';
 import { removeIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitOrigin,
+  commitMetadataOf,
   type PackedWork,
   type RestoredWork,
   type SaveOptions,
-  signatureOf,
-  type WorkspaceParts,
+  type WorkspaceContext,
 } from './workspace-parts.ts';
 
 /**
- * The folder of one attempt. It contains the agent's clone, the executor's files, and, once the agent has ended, the
- * bare repository from which its work is pushed.
+ * The folder of one attempt. Contains the agent's clone, the executor's files and, after the agent has exited, the bare
+ * repository from which the work is pushed.
  */
 export class Workspace {
-  /** Where the work starts. It changes if somebody replaces the branch's history: see `readyToPublish`. */
+  /** The branch and commit that the work builds on. Changes if someone rewrites the branch: see `prepareToPublish`. */
   base: Base;
   readonly start: CommitId;
-  /** The root of the agent's clone; `cwd` may be a folder of it. */
+  /** The root of the agent's clone. `cwd` may be a subfolder. */
   readonly clone: string;
   readonly cwd: string;
   readonly folder: string;
@@ -47,246 +47,271 @@ export class Workspace {
   readonly publishDir: string;
   readonly isContinued: boolean;
   /**
-   * Set if the agent continues its session of earlier work on the pull request: the files of the branch that have
-   * changed since then.
+   * The files that changed on the branch since the agent last worked on this pull request. Null unless the agent
+   * resumes that earlier session.
    */
   readonly changedSince: readonly string[] | null;
   readonly saved: RestoredWork | null;
-  /** The trailer that later commits and checkpoints carry. */
+  /** The review trailer to add to later commits and checkpoints. */
   reviewTrailer: ReviewTrailer | null;
-  readonly #parts: WorkspaceParts;
+  readonly #context: WorkspaceContext;
   #artifacts = noArtifacts;
-  #lent: readonly LentFile[] = [];
-  /** Files that were there before the agent started and that git does not track. */
-  #prepared: ReadonlySet<string> = new Set();
-  /** What the commit in `publishDir` builds on: see `CommittedWork`. */
+  #lentFiles: readonly LentFile[] = [];
+  /** Untracked files that existed before the agent started. */
+  #preexistingFiles: ReadonlySet<string> = new Set();
+  /** The remote commits that the commit in `publishDir` builds on. See `CommittedWork`. */
   #parents: readonly CommitId[];
-  /** The branch whose history was replaced while the agent worked. */
-  #movedFrom: string | null = null;
-  /** What snapshots have left out: see `withoutLeftovers`. */
-  #leftBehind: readonly string[] = [];
+  /** The base branch, if its history was rewritten while the agent worked. */
+  #rewrittenBranch: string | null = null;
+  /** Leftover files that snapshots excluded. See `leftovers.ts`. */
+  #excludedLeftovers: readonly string[] = [];
   #savedTree: string | null;
   #baseline: Baseline | null = null;
-  /** The last commit that was found to change no workflow. */
-  #allowed: CommitId | null = null;
+  /** The latest commit that is known to change no CI workflow. */
+  #workflowFreeCommit: CommitId | null = null;
 
-  constructor(parts: WorkspaceParts) {
-    const { clone, folder, sessionDir, publishDir } = foldersIn(parts.root);
-    this.#parts = parts;
-    this.base = parts.base;
-    this.start = parts.start;
+  constructor(context: WorkspaceContext) {
+    const { clone, folder, sessionDir, publishDir } = attemptPaths(context.root);
+    this.#context = context;
+    this.base = context.base;
+    this.start = context.start;
     this.clone = clone;
-    this.cwd = parts.cwd;
+    this.cwd = context.cwd;
     this.folder = folder;
     this.sessionDir = sessionDir;
     this.publishDir = publishDir;
-    this.isContinued = parts.isContinued;
-    this.changedSince = parts.changedSince;
-    this.saved = parts.saved;
-    this.reviewTrailer = parts.saved?.review ?? null;
-    this.#savedTree = parts.saved?.tree ?? null;
-    this.#parents = [parts.base.commit];
+    this.isContinued = context.isContinued;
+    this.changedSince = context.changedSince;
+    this.saved = context.saved;
+    this.reviewTrailer = context.saved?.review ?? null;
+    this.#savedTree = context.saved?.tree ?? null;
+    this.#parents = [context.base.commit];
   }
 
-  /** The agent's last commit; null if it cannot be read. */
+  /** Returns the clone's HEAD commit, or null if it cannot be read. */
   async head(): Promise<CommitId | null> {
     return (await readHead(this.clone)).commit;
   }
 
-  /** The folders that a sandbox must let the agent use. */
-  get places(): Places {
-    const mirrors = [this.#parts.mirror, ...this.#parts.submodules.mirrors];
+  /** The folders that the sandbox must expose to the agent. */
+  get places(): AttemptPaths {
+    const mirrors = [this.#context.mirror, ...this.#context.submodules.mirrors];
     return {
       clone: this.clone,
-      name: nameOf(this.#parts.task.body.repository),
+      name: cloneFolderName(this.#context.task.body.repository),
       writable: [this.folder, this.sessionDir],
       readable: mirrors.map(({ dir }) => dir),
-      own: join(this.#parts.root, 'sandbox'),
+      stateDir: join(this.#context.root, 'sandbox'),
     };
   }
 
-  /** See `notesAbout`. */
+  /** Hints for the agent about submodules and Git LFS in this clone. */
   get notes(): readonly string[] {
-    return notesAbout(this.#parts.submodules, this.#parts.usesLfs);
+    return cloneNotes(this.#context.submodules, this.#context.usesLfs);
   }
 
-  get mirror(): Borrowed {
-    return this.#parts.mirror;
-  }
-
-  /** Call it after something has run in the clone, once none of its processes is left. */
-  async makeReadable(): Promise<void> {
-    // If the agent has removed the folder, the next read reports that.
-    await chmod(this.#parts.root, 0o700).catch(() => {});
-    await makeReadable(this.clone, this.sessionDir);
-  }
-
-  /** What the attempt takes on the disk, in bytes. */
-  size(): Promise<number> {
-    return sizeOnDisk([this.#parts.root]);
+  get mirror(): MirrorHandle {
+    return this.#context.mirror;
   }
 
   /**
-   * Commits the agent's work to `publishDir`. If there is nothing to commit, `publishDir` stays as it is. Call this
-   * only when no process of the agent is running. The commit's trailers include `verified`.
+   * Makes the clone and the session readable for the peer. Call this after a command has run in the clone and all its
+   * processes have exited.
+   */
+  async makeReadable(): Promise<void> {
+    // Ignore errors: if the agent removed the folder, the next read reports it.
+    await chmod(this.#context.root, 0o700).catch(() => {});
+    await makeReadable(this.clone, this.sessionDir);
+  }
+
+  /** Returns the workspace's disk usage in bytes. */
+  size(): Promise<number> {
+    return sizeOnDisk([this.#context.root]);
+  }
+
+  /**
+   * Commits the agent's work to `publishDir`, with `verified` as a trailer. Leaves `publishDir` unchanged if there is
+   * nothing to commit. Call this only when no agent process is running.
    */
   async snapshot(signal: AbortSignal, verified: boolean | null = null): Promise<WorkSnapshot> {
-    // The agent may have merged commits that are newer than the mirror. Unless the peer has them too, it cannot tell
-    // them from the agent's own.
-    const isCurrent = !(await hasFetched(this.clone)) || (await this.#parts.refresh(signal));
-    return this.#within('snapshot-', async (scratch) => {
-      const request = { ...this.#request(scratch, signal), verified };
-      const snapshot = await takeSnapshot(request, isCurrent);
+    // The agent may have fetched and merged commits that are newer than the mirror. Refresh the mirror to tell these
+    // commits from the agent's own.
+    const isMirrorCurrent = !(await hasFetched(this.clone)) || (await this.#context.refresh(signal));
+    return this.#withTempDir('snapshot-', async (scratch) => {
+      const request = { ...this.#snapshotRequest(scratch, signal), verified };
+      const snapshot = await takeSnapshot(request, isMirrorCurrent);
       if (snapshot.type !== 'commit') return snapshot;
-      // The agent knew this path, and could have put a repository there whose configuration runs a program.
+      // Replace the folder: the agent knew this path, and could have planted a repository whose config runs a command.
       await removeFolder(this.publishDir);
       await rename(request.publishDir, this.publishDir);
-      [this.#parents, this.#allowed] = [snapshot.parents, snapshot.changesWorkflows ? null : snapshot.commit];
-      this.#leftBehind = [...new Set([...this.#leftBehind, ...snapshot.leftOut])];
+      [this.#parents, this.#workflowFreeCommit] = [
+        snapshot.parents,
+        snapshot.changesWorkflows ? null : snapshot.commit,
+      ];
+      this.#excludedLeftovers = [...new Set([...this.#excludedLeftovers, ...snapshot.leftOut])];
       return snapshot;
     });
   }
 
-  /** Fetches what others have pushed. Returns whether that was possible, and never throws. */
+  /** Refreshes the mirror. Returns false if the fetch failed. Never throws. */
   fetch(signal: AbortSignal): Promise<boolean> {
-    return this.#parts.refresh(signal);
+    return this.#context.refresh(signal);
   }
 
   /** Whether the branch was missing at the last fetch. */
-  async lacksBranch(branch: string, signal: AbortSignal): Promise<boolean> {
-    return !(await hasBranch(this.#parts.mirror, branch, signal));
+  async isBranchMissing(branch: string, signal: AbortSignal): Promise<boolean> {
+    return !(await hasBranch(this.#context.mirror, branch, signal));
   }
 
   /**
-   * The same as `publishable`. Call it after a successful `fetch`, just before publishing: if somebody has removed commits
-   * from the base meanwhile, the work moves to its new history. @throws WorkspaceError `base-rewritten`.
+   * Like `toPublishable`, but first moves the work onto the base branch's new history if that branch was rewritten.
+   * Call this after a successful `fetch`, just before publishing.
+   *
+   * @throws WorkspaceError `base-rewritten`.
    */
-  async readyToPublish(commit: CommitId, signal: AbortSignal): Promise<Publishable> {
-    return this.publishable(await this.#onCurrentBase(commit, signal), signal);
+  async prepareToPublish(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
+    return this.toPublishable(await this.#moveToCurrentBase(commit, signal), signal);
   }
 
-  async #onCurrentBase(commit: CommitId, signal: AbortSignal): Promise<CommitId> {
-    const { task, merged, mirror } = this.#parts;
-    // On a pull request's own branch, the push itself notices that the branch was replaced.
+  async #moveToCurrentBase(commit: CommitId, signal: AbortSignal): Promise<CommitId> {
+    const { task, merged, mirror } = this.#context;
+    // For a pull request, check only the branch that was merged in. The push itself detects a rewrite of the pull
+    // request's own branch.
     const isPull = task.body.source.type === 'pull';
     const [branch, from] = isPull ? [task.body.base, merged] : [this.base.branch, this.base.commit];
-    const to = branch === null || from === null ? null : await replacementOf(from, branch, mirror, signal);
+    const to = branch === null || from === null ? null : await findForcePushedTip(from, branch, mirror, signal);
     if (branch === null || from === null || to === null) return commit;
-    const moved = await this.#within('moved-', (scratch) => {
-      const request = { ...this.#request(scratch, signal), publishDir: this.publishDir };
-      return moveToNewHistory(request, this.#committed(commit), { branch, from, to });
+    const moved = await this.#withTempDir('moved-', (scratch) => {
+      const request = { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir };
+      return moveToNewHistory(request, this.#toCommittedWork(commit), { branch, from, to });
     });
     this.#parents = moved.parents;
     if (!isPull) this.base = { branch, commit: to };
-    this.#movedFrom = branch;
+    this.#rewrittenBranch = branch;
     return moved.commit;
   }
 
   /**
-   * The part of a commit that may be published. If changes to workflows are left out, they are undone in the clone too,
-   * so that the tests see what is published.
+   * Returns the part of a commit that may be published. Excluded workflow changes are also reverted in the clone, so
+   * that the tests run on what is published.
    */
-  async publishable(commit: CommitId, signal: AbortSignal): Promise<Publishable> {
-    if (this.#parts.task.body.allowWorkflows || commit === this.#allowed) return { commit, leftOut: null };
-    const found = await this.#within('workflows-', (scratch) =>
-      leaveOutWorkflows({ ...this.#request(scratch, signal), publishDir: this.publishDir }, this.#committed(commit)),
+  async toPublishable(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
+    if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit) return { commit, leftOut: null };
+    const result = await this.#withTempDir('workflows-', (scratch) =>
+      excludeWorkflowChanges(
+        { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir },
+        this.#toCommittedWork(commit),
+      ),
     );
-    if (found.leftOut === null) this.#allowed = found.commit;
-    return found;
+    if (result.leftOut === null) this.#workflowFreeCommit = result.commit;
+    return result;
   }
 
   /**
-   * Files in the clone that the commit seems to need but does not contain. `commit` is the agent's work, or the base if
-   * the agent changed nothing.
+   * Returns the files in the clone that the commit seems to need but does not contain. `commit` is the agent's work, or
+   * the base if the agent changed nothing.
    */
-  async unpublished(commit: CommitId, signal: AbortSignal): Promise<readonly string[]> {
+  async findUnpublishedFiles(commit: CommitId, signal: AbortSignal): Promise<readonly string[]> {
     const { clone, base } = this;
-    const gitDir = commit === base.commit ? this.#parts.mirror.dir : this.publishDir;
-    return this.#within('unpublished-', (scratch) =>
-      unpublishedFiles({ clone, gitDir, scratch, base: base.commit, commit, prepared: this.#prepared, signal }),
+    const gitDir = commit === base.commit ? this.#context.mirror.dir : this.publishDir;
+    return this.#withTempDir('unpublished-', (scratch) =>
+      findUnpublishedFiles({
+        clone,
+        gitDir,
+        scratch,
+        base: base.commit,
+        commit,
+        prepared: this.#preexistingFiles,
+        signal,
+      }),
     );
   }
 
-  /** Runs `action` while these files are not in the clone. */
-  async without<T>(paths: readonly string[], action: () => Promise<T>): Promise<T> {
-    return this.#within('aside-', (folder) => whileAside(this.clone, paths, folder, action));
+  /** Runs `action` with these files temporarily moved out of the clone. */
+  async withoutFiles<T>(paths: readonly string[], action: () => Promise<T>): Promise<T> {
+    return this.#withTempDir('aside-', (folder) => withFilesMovedAside(this.clone, paths, folder, action));
   }
 
   /**
-   * Runs something in the clone before the agent starts, such as the installation of dependencies. What it leaves there
-   * is not published, unless the agent changes it. `action` must end all its processes.
+   * Runs a setup step, such as installing dependencies, before the agent starts. Files that the step changes are not
+   * published, unless the agent changes them later. `action` must terminate all its processes.
    */
   async prepare<T>(action: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    return this.#within('before-', async (folder) => {
-      const before = this.#request(folder, signal);
-      const { tree } = await readWork(before);
+    return this.#withTempDir('before-', async (folder) => {
+      const request = this.#snapshotRequest(folder, signal);
+      const { tree } = await readWork(request);
       const result = await action();
       await this.makeReadable();
-      await this.#leaveOut(tree, before.publishDir, signal);
+      await this.#markArtifacts(tree, request.publishDir, signal);
       return result;
     });
   }
 
   /**
-   * Marks everything that has changed in the clone since `snapshot` made the commit as artifacts of tests. Later
-   * snapshots leave it out.
+   * Marks every change in the clone since the snapshot `commit` as a test artifact. Later snapshots exclude these
+   * changes.
    */
-  leaveOutSince(commit: CommitId, signal: AbortSignal): Promise<void> {
-    return this.#leaveOut(commit, this.publishDir, signal);
+  markArtifactsSince(commit: CommitId, signal: AbortSignal): Promise<void> {
+    return this.#markArtifacts(commit, this.publishDir, signal);
   }
 
-  /** `from` is the repository that contains the commit or tree. */
-  async #leaveOut(since: string, from: string, signal: AbortSignal): Promise<void> {
-    this.#artifacts = await this.#within('new-', (scratch) =>
-      changesSince(this.#request(scratch, signal), since, from, foldersIn(this.#parts.root).before),
+  /** `sourceGitDir` is the repository that contains `since`, a commit or tree. */
+  async #markArtifacts(since: string, sourceGitDir: string, signal: AbortSignal): Promise<void> {
+    this.#artifacts = await this.#withTempDir('new-', (scratch) =>
+      changesSince(
+        this.#snapshotRequest(scratch, signal),
+        since,
+        sourceGitDir,
+        attemptPaths(this.#context.root).before,
+      ),
     );
   }
 
   /**
-   * Creates the commit again, now with all results, in a new `publishDir`: tests and the reviewer could write to the old
-   * one.
+   * Recreates the commit with the test and review results. Uses a new `publishDir`, because tests and the reviewer
+   * could write to the old one.
    */
   async recreateCommit(commit: CommitId, verified: boolean | null, signal: AbortSignal): Promise<CommitId> {
-    return this.#within('retake-', async (scratch) => {
-      const from = join(scratch, 'from.git');
-      await rename(this.publishDir, from);
-      const request = { ...this.#request(scratch, signal), publishDir: this.publishDir, verified };
-      return recreateCommit(request, this.#committed(commit), from);
+    return this.#withTempDir('retake-', async (scratch) => {
+      const oldGitDir = join(scratch, 'from.git');
+      await rename(this.publishDir, oldGitDir);
+      const request = { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir, verified };
+      return recreateCommit(request, this.#toCommittedWork(commit), oldGitDir);
     });
   }
 
   /**
-   * Packs the work and the session into a file. The work is either a `commit` that `snapshot` made or the current state
-   * of the clone, in which the agent may still be working. Null if there is nothing to save.
+   * Packs the work and the session into a bundle. The work is either a commit from `snapshot` or the clone's current
+   * state, while the agent may still be running. Returns null if there is nothing to save.
    */
-  async pack(saving: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
-    const folder = await mkdtemp(join(this.#parts.root, 'checkpoint-'));
-    const request = this.#request(join(folder, 'scratch'), signal);
-    const committed = saving.commit && { ...this.#committed(saving.commit), gitDir: this.publishDir };
-    return packProgress({ folder, request, committed, sessionDir: this.sessionDir }, saving);
+  async pack(options: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
+    const folder = await mkdtemp(join(this.#context.root, 'checkpoint-'));
+    const request = this.#snapshotRequest(join(folder, 'scratch'), signal);
+    const committed = options.commit && { ...this.#toCommittedWork(options.commit), gitDir: this.publishDir };
+    return packProgress({ folder, request, committed, sessionDir: this.sessionDir }, options);
   }
 
-  /** What is known about a commit that `snapshot` made, beyond its content. */
+  /** Returns the metadata of a commit from `snapshot`. */
   originOf(commit: CommitId): CommitOrigin {
-    const { custom, title } = this.#parts;
-    const [movedFrom, leftBehind] = [this.#movedFrom, this.#leftBehind];
-    return { ...this.#committed(commit), base: this.base.commit, custom, title, movedFrom, leftBehind };
+    const { custom, title } = this.#context;
+    const [movedFrom, leftBehind] = [this.#rewrittenBranch, this.#excludedLeftovers];
+    return { ...this.#toCommittedWork(commit), base: this.base.commit, custom, title, movedFrom, leftBehind };
   }
 
-  /** The tracked files as the agent finds them. Call it before anything has run in the clone. */
-  async startFiles(signal: AbortSignal): Promise<readonly IndexFile[]> {
-    const isBase = !this.isContinued && this.#parts.merged === null;
-    return isBase ? this.#parts.files : stagedFilesIn(inClone(this.clone, signal));
+  /** Returns the tracked files that the agent starts with. Call this before anything has run in the clone. */
+  async listInitialFiles(signal: AbortSignal): Promise<readonly IndexFile[]> {
+    const startsAtBase = !this.isContinued && this.#context.merged === null;
+    return startsAtBase ? this.#context.files : listIndexFiles(cloneGitOptions(this.clone, signal));
   }
 
   async baseline(signal: AbortSignal): Promise<Baseline> {
-    this.#baseline ??= await baselineOf(this.#parts, signal);
+    this.#baseline ??= await findBaseline(this.#context, signal);
     return this.#baseline;
   }
 
   /** Runs `action` with a new clone of the baseline. */
-  async withBaseline<T>(action: (clone: PlainClone) => Promise<T>, signal: AbortSignal): Promise<T> {
-    const { mirror, mirrors, remote } = this.#parts;
+  async withBaseline<T>(action: (clone: PristineClone) => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { mirror, mirrors, remote } = this.#context;
     const request = {
       ...(await this.baseline(signal)),
       name: this.places.name,
@@ -295,26 +320,32 @@ export class Workspace {
       remote,
       signal,
     };
-    return this.#within('base-', (root) => withPlainClone({ ...request, root }, action));
+    return this.#withTempDir('base-', (root) => withPristineClone({ ...request, root }, action));
   }
 
-  /** Runs `action` with a copy of a commit that `snapshot` made. Nothing that happens there changes the work. */
-  async withCopy<T>(commit: CommitId, action: (copy: Copy) => Promise<T>, signal: AbortSignal): Promise<T> {
-    const [mirrorDir, from] = [this.#parts.mirror.dir, this.publishDir];
-    return this.#within('copy-', async (root) =>
-      action(await makeCopy({ root, name: this.places.name, mirrorDir, from, commit, signal })),
+  /**
+   * Runs `action` with a disposable clone of a commit from `snapshot`. Changes in that clone do not affect the work.
+   */
+  async withDisposableClone<T>(
+    commit: CommitId,
+    action: (copy: DisposableClone) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    const [mirrorDir, from] = [this.#context.mirror.dir, this.publishDir];
+    return this.#withTempDir('copy-', async (root) =>
+      action(await createDisposableClone({ root, name: this.places.name, mirrorDir, from, commit, signal })),
     );
   }
 
-  #committed(commit: CommitId): CommittedWork {
+  #toCommittedWork(commit: CommitId): CommittedWork {
     return { commit, parents: this.#parents };
   }
 
-  /** The new repository is in `scratch`, unless the caller replaces `publishDir`. */
-  #request(scratch: string, signal: AbortSignal): SnapshotRequest {
-    const { mirror, base, files, start, merged, submodules } = this.#parts;
+  /** Builds a snapshot request whose `publishDir` is inside `scratch`. Some callers override that path. */
+  #snapshotRequest(scratch: string, signal: AbortSignal): SnapshotRequest {
+    const { mirror, base, files, start, merged, submodules } = this.#context;
     return {
-      ...signatureOf(this.#parts),
+      ...commitMetadataOf(this.#context),
       clone: this.clone,
       mirrorDir: mirror.dir,
       publishDir: join(scratch, 'repository.git'),
@@ -326,14 +357,14 @@ export class Workspace {
       submodules: submodules.present,
       review: this.reviewTrailer,
       artifacts: this.#artifacts,
-      lent: this.#lent,
+      lent: this.#lentFiles,
       signal,
     };
   }
 
   /** Runs `action` with a temporary folder whose name the agent cannot guess. */
-  async #within<T>(name: string, action: (scratch: string) => Promise<T>): Promise<T> {
-    const scratch = await mkdtemp(join(this.#parts.root, name));
+  async #withTempDir<T>(name: string, action: (scratch: string) => Promise<T>): Promise<T> {
+    const scratch = await mkdtemp(join(this.#context.root, name));
     try {
       return await action(scratch);
     } finally {
@@ -342,39 +373,39 @@ export class Workspace {
   }
 
   /**
-   * Remembers what the clone contains before its agent starts. The `lent` files are never published, and nothing else is
-   * missing from a commit that does not contain it.
+   * Records the clone's state before the agent starts. The `lent` files are never published. Untracked files that exist
+   * now are not reported by `findUnpublishedFiles`.
    */
-  async noteSetUp(lent: readonly LentFile[], signal: AbortSignal): Promise<void> {
-    const [{ clone, base }, gitDir] = [this, this.#parts.mirror.dir];
-    this.#lent = lent;
-    this.#prepared = await this.#within('others-', async (scratch) =>
-      othersIn({ clone, gitDir, scratch, commit: base.commit, signal }),
+  async recordSetup(lent: readonly LentFile[], signal: AbortSignal): Promise<void> {
+    const [{ clone, base }, gitDir] = [this, this.#context.mirror.dir];
+    this.#lentFiles = lent;
+    this.#preexistingFiles = await this.#withTempDir('others-', async (scratch) =>
+      listUntrackedFiles({ clone, gitDir, scratch, commit: base.commit, signal }),
     );
-    await writeArtifacts(this.#parts.root, this.#artifacts);
+    await writeArtifacts(this.#context.root, this.#artifacts);
   }
 
-  /** Call this after a checkpoint was saved. */
-  async noteSaved({ tree }: Pick<PackedWork, 'tree'>): Promise<void> {
+  /** Records the tree of a checkpoint that was just saved. */
+  async recordCheckpoint({ tree }: Pick<PackedWork, 'tree'>): Promise<void> {
     this.#savedTree = tree;
     await this.writeRecord();
   }
 
-  /** Describes the folder for a later process that finds it. */
+  /** Writes the attempt record, so that a later peer process can recover this folder. */
   async writeRecord(): Promise<void> {
-    const { root, task, base, start, merged, session, mirror } = this.#parts;
-    const about = { task: task.id, base: base.commit, start, merged, session };
-    await writeRecord(root, { ...about, mirror: basename(mirror.dir), saved: this.#savedTree });
+    const { root, task, base, start, merged, session, mirror } = this.#context;
+    const record = { task: task.id, base: base.commit, start, merged, session };
+    await writeAttemptRecord(root, { ...record, mirror: basename(mirror.dir), saved: this.#savedTree });
   }
 
   /**
-   * Removes the folder and returns null. But if it contains work that exists nowhere else and is not `isUnwanted`,
-   * keeps the folder and returns its new path.
+   * Removes the folder and returns null. If the folder holds unsaved work and `discardWork` is false, retains the
+   * folder instead and returns its new path.
    */
-  async close(isUnwanted: boolean): Promise<string | null> {
-    const { root, keep, mirror, submodules } = this.#parts;
+  async close(discardWork: boolean): Promise<string | null> {
+    const { root, retain, mirror, submodules } = this.#context;
     try {
-      if (!isUnwanted && (await this.#hasUnsavedWork())) return await keep();
+      if (!discardWork && (await this.#hasUnsavedWork())) return await retain();
       await removeFolder(root);
       return null;
     } finally {
@@ -384,7 +415,7 @@ export class Workspace {
   }
 
   #hasUnsavedWork(): Promise<boolean> {
-    const { root, base, mirror, submodules } = this.#parts;
+    const { root, base, mirror, submodules } = this.#context;
     const work = { root, base: base.commit, mirrorDir: mirror.dir, submodules: submodules.present };
     return hasUnsavedWork({ ...work, saved: this.#savedTree, artifacts: this.#artifacts });
   }

@@ -7,11 +7,11 @@ export type TokenCheck =
   | { readonly type: 'valid'; readonly login: string }
   | { readonly type: 'refused'; readonly error: ForgeError };
 
-/** Whether this PC has a login to GitHub, including that of the `gh` command. */
+/** Whether this PC has GitHub credentials, including those of the `gh` CLI. */
 export async function hasLogin(env: Environment): Promise<boolean> {
   const { login } = gitHubSettings(env);
   if (login.type === 'gh') await login.token(null);
-  return login.isThere;
+  return login.isAvailable;
 }
 
 /** Checks whether GitHub accepts the token, and whose token it is. */

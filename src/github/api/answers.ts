@@ -1,27 +1,32 @@
 import type { z } from 'zod';
-import { addressVariables, ForgeError, type ForgeErrorCode } from './errors.ts';
+import { ForgeError, type ForgeErrorCode, urlVariableNames } from './errors.ts';
 
-/** Checks the format of an answer. @throws ForgeError if GitHub cannot have sent it. */
-export function parsed<T>(schema: z.ZodType<T>, data: unknown): T {
+/**
+ * Validates a response body.
+ *
+ * @throws ForgeError if the body does not match the schema.
+ */
+export function parseResponse<T>(schema: z.ZodType<T>, data: unknown): T {
   const result = schema.safeParse(data);
   if (result.success) return result.data;
-  throw notFromGitHub(result.error);
+  throw invalidResponseError(result.error);
 }
 
-/** The answer may come from the login page of a public network, for example in a hotel, or it was cut off. */
-export function notFromGitHub(cause?: unknown): ForgeError {
-  const fix = `check the network, and ${addressVariables} if it is set`;
+/** Creates the error for a malformed response. Typical causes are a captive portal and a truncated body. */
+export function invalidResponseError(cause?: unknown): ForgeError {
+  const fix = `check the network, and ${urlVariableNames} if it is set`;
   return new ForgeError('network', 'something else answers in place of GitHub', fix, null, { cause });
 }
 
-export const unlessMissing = <T>(asked: Promise<T>): Promise<T | null> => unless(['not-found'], asked);
+export const nullIfNotFound = <T>(request: Promise<T>): Promise<T | null> => nullOnErrorCodes(['not-found'], request);
 
-/** Null if there is nothing, or if this login may not see it. */
-export const unlessHidden = <T>(asked: Promise<T>): Promise<T | null> => unless(['not-found', 'forbidden'], asked);
+/** Resolves to null if the resource does not exist or this login may not see it. */
+export const nullIfInaccessible = <T>(request: Promise<T>): Promise<T | null> =>
+  nullOnErrorCodes(['not-found', 'forbidden'], request);
 
-async function unless<T>(codes: readonly ForgeErrorCode[], asked: Promise<T>): Promise<T | null> {
+async function nullOnErrorCodes<T>(codes: readonly ForgeErrorCode[], request: Promise<T>): Promise<T | null> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof ForgeError && codes.includes(error.code)) return null;
     throw error;

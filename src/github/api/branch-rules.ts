@@ -1,28 +1,29 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed, unlessHidden } from './answers.ts';
+import { nullIfInaccessible, parseResponse } from './answers.ts';
 
-/** Many rules have no parameters, such as `deletion`. */
+/** `parameters` is optional: many rules, such as `deletion`, have none. */
 const ruleSchema = z.object({ type: z.string(), parameters: z.unknown().optional(), ruleset_id: z.int().optional() });
 export type BranchRule = z.infer<typeof ruleSchema>;
 
 /**
- * The rules for a branch, which need not exist: those of the repository, its organization and its enterprise. Everybody
- * who can read the repository may ask. Older servers know no rules, and GitHub refuses the question for private
- * repositories whose plan has none. @throws ForgeError
+ * Fetches the repository, organization and enterprise rules for a branch. The branch need not exist, and read access is
+ * enough. Returns an empty list on older servers, and for private repositories whose plan has no rulesets.
+ *
+ * @throws ForgeError
  */
-export async function branchRules(
+export async function fetchBranchRules(
   octokit: Octokit,
   { owner, name: repo }: RepositoryName,
   branch: string,
 ): Promise<readonly BranchRule[]> {
-  const answer = await unlessHidden(octokit.rest.repos.getBranchRules({ owner, repo, branch, per_page: 100 }));
-  return answer === null ? [] : parsed(z.array(ruleSchema), answer.data);
+  const response = await nullIfInaccessible(octokit.rest.repos.getBranchRules({ owner, repo, branch, per_page: 100 }));
+  return response === null ? [] : parseResponse(z.array(ruleSchema), response.data);
 }
 
-/** What the rules of one type say. */
-export const parametersIn = <T extends object>(
+/** Returns the validated parameters of all rules of one type. */
+export const ruleParameters = <T extends object>(
   rules: readonly BranchRule[],
   type: string,
   schema: z.ZodType<T>,
@@ -30,11 +31,11 @@ export const parametersIn = <T extends object>(
   rules
     .filter((rule) => rule.type === type)
     .map(({ parameters }) => schema.safeParse(parameters).data)
-    .filter((found) => found !== undefined);
+    .filter((parameters) => parameters !== undefined);
 
 const checksSchema = z.object({ required_status_checks: z.array(z.object({ context: z.string() })) });
 
-/** Only administrators see all of a branch's protection. The required checks are part of what others see. */
+/** Only administrators see a branch's full protection, but everyone sees the required checks. */
 const branchSchema = z.object({
   protection: z
     .object({
@@ -46,29 +47,38 @@ const branchSchema = z.object({
 
 const reviewSchema = z.object({ required_review_thread_resolution: z.boolean() });
 
-/** What GitHub demands of everything that is merged into a branch. */
+/** GitHub's requirements for merging into a branch. */
 export interface MergeRules {
   /** The names of the checks that must pass. */
   readonly checks: ReadonlySet<string>;
-  /** Whether all conversations must be resolved. The older protection of branches is not known here. */
-  readonly areConversationsResolved: boolean;
+  /** Whether a ruleset requires all review threads to be resolved. Classic branch protection is not considered. */
+  readonly requiresResolvedThreads: boolean;
 }
 
-/** @throws ForgeError */
-export async function mergeRules(octokit: Octokit, repository: RepositoryName, branch: string): Promise<MergeRules> {
+/**
+ * Fetches a branch's merge requirements from its rulesets and its classic protection.
+ *
+ * @throws ForgeError
+ */
+export async function fetchMergeRules(
+  octokit: Octokit,
+  repository: RepositoryName,
+  branch: string,
+): Promise<MergeRules> {
   const { owner, name: repo } = repository;
-  const [rules, found] = await Promise.all([
-    branchRules(octokit, repository, branch),
-    unlessHidden(octokit.rest.repos.getBranch({ owner, repo, branch })),
+  const [rules, branchResponse] = await Promise.all([
+    fetchBranchRules(octokit, repository, branch),
+    nullIfInaccessible(octokit.rest.repos.getBranch({ owner, repo, branch })),
   ]);
-  const byRules = parametersIn(rules, 'required_status_checks', checksSchema).flatMap(
+  const rulesetChecks = ruleParameters(rules, 'required_status_checks', checksSchema).flatMap(
     ({ required_status_checks: checks }) => checks.map(({ context }) => context),
   );
-  const { required_status_checks: protection } = parsed(branchSchema, found?.data ?? {}).protection ?? {};
-  const isOff = protection === undefined || protection.enforcement_level === 'off';
-  const reviews = parametersIn(rules, 'pull_request', reviewSchema);
+  const { required_status_checks: protection } =
+    parseResponse(branchSchema, branchResponse?.data ?? {}).protection ?? {};
+  const isUnprotected = protection === undefined || protection.enforcement_level === 'off';
+  const reviews = ruleParameters(rules, 'pull_request', reviewSchema);
   return {
-    checks: new Set([...byRules, ...(isOff ? [] : protection.contexts)]),
-    areConversationsResolved: reviews.some((one) => one.required_review_thread_resolution),
+    checks: new Set([...rulesetChecks, ...(isUnprotected ? [] : protection.contexts)]),
+    requiresResolvedThreads: reviews.some((review) => review.required_review_thread_resolution),
   };
 }

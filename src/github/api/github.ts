@@ -2,9 +2,9 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed, unlessMissing } from './answers.ts';
-import { createOctokit, type Patience } from './github-http.ts';
-import { askGraphql } from './graphql.ts';
+import { nullIfNotFound, parseResponse } from './answers.ts';
+import { createOctokit, type GitHubRetryOptions } from './github-http.ts';
+import { runGraphql } from './graphql.ts';
 import { IssueClient } from './issue-client.ts';
 import type { GitHubSettings } from './settings.ts';
 
@@ -19,7 +19,7 @@ const repositorySchema = z.object({
   has_pull_requests: z.boolean().optional(),
   permissions: z.object({ push: z.boolean() }).optional(),
 });
-export type RepositoryFacts = z.infer<typeof repositorySchema>;
+export type GitHubRepositoryInfo = z.infer<typeof repositorySchema>;
 
 const pullSchema = z.object({
   number: z.int().positive(),
@@ -34,14 +34,14 @@ export type Pull = z.infer<typeof pullSchema>;
 const reviewCommentSchema = z.object({
   id: z.int().positive(),
   body: z.string(),
-  /** The thread's first comment. Absent in that comment itself. */
+  /** The id of the thread's first comment. Absent in the first comment itself. */
   in_reply_to_id: z.int().positive().optional(),
 });
 export type ReviewComment = z.infer<typeof reviewCommentSchema>;
 
 const pullCommitSchema = z.object({ commit: z.object({ message: z.string() }) });
 
-const markingReady = {
+const markReadyMutation = {
   query:
     'mutation ($id: ID!) { markPullRequestReadyForReview(input: { pullRequestId: $id }) { pullRequest { isDraft } } }',
   schema: z.unknown(),
@@ -49,7 +49,7 @@ const markingReady = {
   fix: 'let the token write pull requests',
 };
 
-const templates = {
+const templatesQuery = {
   query: `query Templates($owner: String!, $name: String!) {
     repository(owner: $owner, name: $name) { pullRequestTemplates { filename body } }
   }`,
@@ -67,7 +67,7 @@ const templates = {
 };
 
 export interface NewPull {
-  /** The names of the branches. */
+  /** `head` and `base` are branch names. */
   readonly head: string;
   readonly base: string;
   readonly title: string;
@@ -75,124 +75,128 @@ export interface NewPull {
   readonly draft: boolean;
 }
 
-/** GitHub answers with a list for a folder, and with an object for a file, link or submodule. */
+/** GitHub returns an array for a folder, and an object for a file, symlink or submodule. */
 const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
 
-const PageSize = 100;
+const pageSize = 100;
 
-/** The calls of GitHub's REST API that the mesh needs, with validated answers. All throw ForgeError. */
+/** A client for the GitHub API calls that the mesh needs. Validates all responses. All methods throw ForgeError. */
 export class GitHub {
   readonly settings: GitHubSettings;
   readonly octokit: Octokit;
 
-  constructor(settings: GitHubSettings, patience: Patience = {}) {
+  constructor(settings: GitHubSettings, retryOptions: GitHubRetryOptions = {}) {
     this.settings = settings;
-    this.octokit = createOctokit(settings, patience);
+    this.octokit = createOctokit(settings, retryOptions);
   }
 
-  /** The name of the token's owner. An App comments and opens pull requests as `its-name[bot]`. */
+  /** Returns the login of the token's owner. An App comments and opens pull requests as `<slug>[bot]`. */
   async login(): Promise<string> {
     if (this.settings.login.type === 'app') {
       const { data } = await this.octokit.rest.apps.getAuthenticated();
-      return `${parsed(z.object({ slug: z.string() }), data).slug}[bot]`;
+      return `${parseResponse(z.object({ slug: z.string() }), data).slug}[bot]`;
     }
     const { data } = await this.octokit.rest.users.getAuthenticated();
-    return parsed(z.object({ login: z.string() }), data).login;
+    return parseResponse(z.object({ login: z.string() }), data).login;
   }
 
-  /** Also finds a renamed repository, and returns its current name. */
-  async repository({ owner, name }: RepositoryName): Promise<RepositoryFacts> {
+  /** Fetches a repository. Follows renames, so the result has the current name. */
+  async repository({ owner, name }: RepositoryName): Promise<GitHubRepositoryInfo> {
     const { data } = await this.octokit.rest.repos.get({ owner, repo: name });
-    return parsed(repositorySchema, data);
+    return parseResponse(repositorySchema, data);
   }
 
   async hasBranch({ owner, name }: RepositoryName, branch: string): Promise<boolean> {
-    const asked = this.octokit.rest.git.getRef({ owner, repo: name, ref: `heads/${branch}` });
-    return (await unlessMissing(asked)) !== null;
+    const request = this.octokit.rest.git.getRef({ owner, repo: name, ref: `heads/${branch}` });
+    return (await nullIfNotFound(request)) !== null;
   }
 
-  /** Follows a renaming. Null if there is no such branch. */
-  async presentNameOf({ owner, name }: RepositoryName, branch: string): Promise<string | null> {
-    const found = await unlessMissing(this.octokit.rest.repos.getBranch({ owner, repo: name, branch }));
-    return found && parsed(z.object({ name: z.string() }), found.data).name;
+  /** Returns a branch's current name, following renames. Returns null if there is no such branch. */
+  async currentBranchName({ owner, name }: RepositoryName, branch: string): Promise<string | null> {
+    const response = await nullIfNotFound(this.octokit.rest.repos.getBranch({ owner, repo: name, branch }));
+    return response && parseResponse(z.object({ name: z.string() }), response.data).name;
   }
 
-  /** What is at the path on a branch (null: the default branch). Returns null if there is nothing. */
-  async kindOf(
+  /**
+   * Returns the type of the entry at `path`, or null if the path does not exist. A null `branch` means the default
+   * branch.
+   */
+  async entryTypeAt(
     { owner, name }: RepositoryName,
     path: string,
     branch: string | null,
   ): Promise<'folder' | 'file' | 'link' | null> {
     const ref = branch === null ? {} : { ref: branch };
-    const answer = await unlessMissing(this.octokit.rest.repos.getContent({ owner, repo: name, path, ...ref }));
-    if (answer === null) return null;
-    const content = parsed(contentSchema, answer.data);
+    const response = await nullIfNotFound(this.octokit.rest.repos.getContent({ owner, repo: name, path, ...ref }));
+    if (response === null) return null;
+    const content = parseResponse(contentSchema, response.data);
     if (Array.isArray(content)) return 'folder';
     return content.type === 'file' ? 'file' : 'link';
   }
 
-  /** All pull requests from this branch of the repository, whether open, closed or merged, newest first. */
-  async pullsFrom({ owner, name }: RepositoryName, branch: string): Promise<readonly Pull[]> {
+  /** Lists all pull requests from this branch, whether open, closed or merged, newest first. */
+  async listPullsFromBranch({ owner, name }: RepositoryName, branch: string): Promise<readonly Pull[]> {
     const head = `${owner}:${branch}`;
-    const query = { owner, repo: name, head, state: 'all', per_page: PageSize } as const;
+    const query = { owner, repo: name, head, state: 'all', per_page: pageSize } as const;
     const data = await this.octokit.paginate(this.octokit.rest.pulls.list, query);
-    // If GitHub does not understand `head`, it ignores it and lists every pull request.
-    return parsed(z.array(pullSchema), data)
+    // Filter again: if GitHub cannot parse `head`, it ignores the filter and lists every pull request.
+    return parseResponse(z.array(pullSchema), data)
       .filter((pull) => pull.head.ref === branch && pull.head.repo?.id === pull.base.repo.id)
       .sort((a, b) => b.number - a.number);
   }
 
-  /**
-   * The messages of a pull request's first 250 commits, oldest first. Empty if GitHub does not show them.
-   */
-  async messagesIn({ owner, name }: RepositoryName, pull: number): Promise<readonly string[]> {
-    const query = { owner, repo: name, pull_number: pull, per_page: PageSize };
-    const data = await unlessMissing(this.octokit.paginate(this.octokit.rest.pulls.listCommits, query));
-    return parsed(z.array(pullCommitSchema), data ?? []).map(({ commit }) => commit.message);
+  /** Returns the messages of a pull request's first 250 commits, oldest first. Returns an empty list on a 404. */
+  async listCommitMessages({ owner, name }: RepositoryName, pull: number): Promise<readonly string[]> {
+    const query = { owner, repo: name, pull_number: pull, per_page: pageSize };
+    const data = await nullIfNotFound(this.octokit.paginate(this.octokit.rest.pulls.listCommits, query));
+    return parseResponse(z.array(pullCommitSchema), data ?? []).map(({ commit }) => commit.message);
   }
 
-  /** The comments on lines of a pull request, oldest first. */
+  /** Lists a pull request's inline comments, oldest first. */
   async reviewComments({ owner, name }: RepositoryName, pull: number): Promise<readonly ReviewComment[]> {
-    const query = { owner, repo: name, pull_number: pull, per_page: PageSize };
-    return parsed(
+    const query = { owner, repo: name, pull_number: pull, per_page: pageSize };
+    return parseResponse(
       z.array(reviewCommentSchema),
       await this.octokit.paginate(this.octokit.rest.pulls.listReviewComments, query),
     );
   }
 
   async reply({ owner, name }: RepositoryName, pull: number, comment: number, body: string): Promise<void> {
-    const about = { owner, repo: name, pull_number: pull, comment_id: comment };
-    await this.octokit.rest.pulls.createReplyForReviewComment({ ...about, body });
+    const params = { owner, repo: name, pull_number: pull, comment_id: comment };
+    await this.octokit.rest.pulls.createReplyForReviewComment({ ...params, body });
   }
 
-  /**
-   * Turns a draft into a normal pull request, unless a person has made it a draft. GitHub offers this only in GraphQL.
-   */
+  /** Marks a draft as ready for review, unless a user converted the pull request to a draft. This needs GraphQL. */
   async markReady({ owner, name }: RepositoryName, pull: number): Promise<void> {
     const { data } = await this.octokit.rest.pulls.get({ owner, repo: name, pull_number: pull });
-    const { node_id: id, draft } = parsed(z.object({ node_id: z.string(), draft: z.boolean().optional() }), data);
+    const { node_id: id, draft } = parseResponse(
+      z.object({ node_id: z.string(), draft: z.boolean().optional() }),
+      data,
+    );
     if (draft !== true) return;
     const events = await new IssueClient(this.octokit, { owner, name }).events(pull);
     if (events.some(({ event }) => event === 'convert_to_draft')) return;
-    await askGraphql(this.octokit, { owner, name }, markingReady, { id });
+    await runGraphql(this.octokit, { owner, name }, markReadyMutation, { id });
   }
 
   /**
-   * The template with which GitHub begins the text of a pull request: the repository's own, or else that of its owner. Those
-   * in a folder are only offered, so they do not count.
+   * Returns the default pull request template of the repository, or else of its owner. Ignores templates in a template
+   * folder, which GitHub does not apply automatically.
    */
   async pullTemplate(repository: RepositoryName): Promise<string | null> {
-    const found = await askGraphql(this.octokit, repository, templates, {});
-    const main = found.find(({ filename }) => /^(?:.*\/)?pull_request_template(?:\.\w+)?$/i.test(filename ?? ''));
-    return main?.body?.trim() ? main.body : null;
+    const templates = await runGraphql(this.octokit, repository, templatesQuery, {});
+    const defaultTemplate = templates.find(({ filename }) =>
+      /^(?:.*\/)?pull_request_template(?:\.\w+)?$/i.test(filename ?? ''),
+    );
+    return defaultTemplate?.body?.trim() ? defaultTemplate.body : null;
   }
 
   async createPull({ owner, name }: RepositoryName, pull: NewPull): Promise<Pull> {
     const { data } = await this.octokit.rest.pulls.create({ owner, repo: name, ...pull });
-    return parsed(pullSchema, data);
+    return parseResponse(pullSchema, data);
   }
 }
 
 /** GitHub's API reports merged pull requests as closed. */
-export const stateOf = (pull: Pick<Pull, 'state' | 'merged_at'>): 'open' | 'closed' | 'merged' =>
+export const pullStateOf = (pull: Pick<Pull, 'state' | 'merged_at'>): 'open' | 'closed' | 'merged' =>
   pull.state === 'open' ? 'open' : typeof pull.merged_at === 'string' ? 'merged' : 'closed';

@@ -2,49 +2,53 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed } from './answers.ts';
+import { parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
 
-interface Question<T> {
+interface GraphqlQuery<T> {
   readonly query: string;
   readonly schema: z.ZodType<T>;
-  /** For the error if GitHub refuses, such as `GitHub does not say who edited the issue`. */
+  /** The error text if GitHub rejects the query, such as `GitHub does not say who edited the issue`. */
   readonly problem: string;
   readonly fix: string;
-  /** Whether an answer is of use even if GitHub refuses some of its fields, which are then null. */
+  /** Accept a partial response, in which the fields that GitHub denied are null. */
   readonly isPartial?: boolean;
 }
 
-/** Asks what the REST API does not know. The repository decides which login is used. @throws ForgeError */
-export async function askGraphql<T>(
+/**
+ * Runs a GraphQL query and validates the response. The repository selects the credentials.
+ *
+ * @throws ForgeError
+ */
+export async function runGraphql<T>(
   octokit: Octokit,
   { owner, name }: RepositoryName,
-  { query, schema, problem, fix, isPartial }: Question<T>,
+  { query, schema, problem, fix, isPartial }: GraphqlQuery<T>,
   variables: Readonly<Record<string, unknown>>,
 ): Promise<T> {
-  const answer = await octokit.graphql(query, { owner, name, ...variables }).catch((error) => {
+  const response = await octokit.graphql(query, { owner, name, ...variables }).catch((error) => {
     if (isPartial && schema.safeParse(error?.data).success) return error.data;
-    throw refusalIn(error, problem, fix);
+    throw toForgeError(error, problem, fix);
   });
-  return parsed(schema, answer);
+  return parseResponse(schema, response);
 }
 
-const refusalSchema = z.object({
+const graphqlErrorsSchema = z.object({
   errors: z
     .array(z.object({ type: z.string().optional(), locations: z.unknown().optional(), message: z.string() }))
     .min(1),
 });
 
-/** GraphQL reports errors in answers with the status 200. */
-function refusalIn(error: unknown, problem: string, fix: string): unknown {
-  const [first] = refusalSchema.safeParse(error).data?.errors ?? [];
-  if (first === undefined) return error;
-  const what = `${problem} (${oneLine(first.message, 200)})`;
-  // GitHub itself has failed. Otherwise it says what kind of refusal it is, or which part of the question is wrong.
-  if (first.type === undefined && first.locations === undefined)
-    return new ForgeError('network', what, 'try again later', 200);
-  // GitHub says `RATE_LIMITED` or `RATE_LIMIT`.
-  const isLimit = first.type?.startsWith('RATE_LIMIT');
-  const code = isLimit ? 'rate-limited' : first.type === 'NOT_FOUND' ? 'not-found' : 'forbidden';
-  return new ForgeError(code, what, code === 'rate-limited' ? 'try again later' : fix, 200);
+/** Converts GraphQL errors, which arrive with HTTP status 200, to a ForgeError. */
+function toForgeError(error: unknown, problem: string, fix: string): unknown {
+  const [firstError] = graphqlErrorsSchema.safeParse(error).data?.errors ?? [];
+  if (firstError === undefined) return error;
+  const message = `${problem} (${oneLine(firstError.message, 200)})`;
+  // An error with no type and no query location is an internal GitHub failure.
+  if (firstError.type === undefined && firstError.locations === undefined)
+    return new ForgeError('network', message, 'try again later', 200);
+  // The type is `RATE_LIMITED` or `RATE_LIMIT`.
+  const isRateLimit = firstError.type?.startsWith('RATE_LIMIT');
+  const code = isRateLimit ? 'rate-limited' : firstError.type === 'NOT_FOUND' ? 'not-found' : 'forbidden';
+  return new ForgeError(code, message, code === 'rate-limited' ? 'try again later' : fix, 200);
 }

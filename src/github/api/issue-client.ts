@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed } from './answers.ts';
+import { parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
 
 const userSchema = z.object({ login: z.string() }).nullable();
@@ -22,7 +22,7 @@ const issueSchema = z.object({
 });
 export type Issue = z.infer<typeof issueSchema>;
 
-/** GitHub returns the current address of an issue, even if the issue was moved or its repository renamed. */
+/** Returns the issue's current repository. `html_url` is up to date even after a transfer or a rename. */
 export function repositoryOf({ html_url }: Issue): RepositoryName | null {
   const [, owner, name] = /\/([^/]+)\/([^/]+)\/(?:issues|pull)\/\d+$/.exec(html_url) ?? [];
   return owner === undefined || name === undefined ? null : { owner, name };
@@ -44,29 +44,37 @@ export type ApiIssueEvent = z.infer<typeof eventSchema>;
 
 const pageSize = 100;
 
-/** The issues of a repository. For GitHub, a pull request's conversation is one too. All methods throw ForgeError. */
+/**
+ * A client for a repository's issues. GitHub treats a pull request's conversation as an issue too. All methods throw
+ * ForgeError.
+ */
 export class IssueClient {
   readonly #octokit: Octokit;
-  readonly #where: { readonly owner: string; readonly repo: string };
+  readonly #repoParams: { readonly owner: string; readonly repo: string };
 
   constructor(octokit: Octokit, { owner, name }: RepositoryName) {
     this.#octokit = octokit;
-    this.#where = { owner, repo: name };
+    this.#repoParams = { owner, repo: name };
   }
 
   async get(number: number): Promise<Issue> {
-    const { data } = await this.#octokit.rest.issues.get({ ...this.#where, issue_number: number });
-    return parsed(issueSchema, data);
+    const { data } = await this.#octokit.rest.issues.get({ ...this.#repoParams, issue_number: number });
+    return parseResponse(issueSchema, data);
   }
 
-  /** Oldest first. */
+  /** Lists an issue's comments, oldest first. */
   async comments(number: number): Promise<readonly Comment[]> {
-    const asked = { ...this.#where, issue_number: number, per_page: pageSize };
-    return parsed(z.array(commentSchema), await this.#octokit.paginate(this.#octokit.rest.issues.listComments, asked));
+    const params = { ...this.#repoParams, issue_number: number, per_page: pageSize };
+    return parseResponse(
+      z.array(commentSchema),
+      await this.#octokit.paginate(this.#octokit.rest.issues.listComments, params),
+    );
   }
 
-  /** By issue: the comments that were written or edited since that time, as far as so many pages have them. */
-  async commentsSince(sinceMs: number, mostPages: number): Promise<ReadonlyMap<number, readonly Comment[]>> {
+  /**
+   * Returns the comments created or edited since `sinceMs`, grouped by issue number. Reads at most `maxPages` pages.
+   */
+  async commentsSince(sinceMs: number, maxPages: number): Promise<ReadonlyMap<number, readonly Comment[]>> {
     const schema = z.array(commentSchema.extend({ html_url: z.string() }));
     const query = {
       since: new Date(sinceMs).toISOString(),
@@ -75,65 +83,68 @@ export class IssueClient {
       per_page: pageSize,
     } as const;
     const comments = new Map<number, z.infer<typeof schema>[number]>();
-    for (let page = 1, isLast = false; !isLast && page <= mostPages; page += 1) {
-      const { data } = await this.#octokit.rest.issues.listCommentsForRepo({ ...this.#where, ...query, page });
-      // An edit moves a comment to the first page, so another one may be listed twice.
-      for (const comment of parsed(schema, data)) comments.set(comment.id, comment);
-      isLast = data.length < pageSize;
+    for (let page = 1, isLastPage = false; !isLastPage && page <= maxPages; page += 1) {
+      const { data } = await this.#octokit.rest.issues.listCommentsForRepo({ ...this.#repoParams, ...query, page });
+      // Deduplicate by id: an edit moves a comment to the first page, which can shift another comment onto two pages.
+      for (const comment of parseResponse(schema, data)) comments.set(comment.id, comment);
+      isLastPage = data.length < pageSize;
     }
     return Map.groupBy(comments.values(), ({ html_url }) => Number(/(\d+)#[^/]*$/.exec(html_url)?.[1]));
   }
 
-  /** The comments of the last two pages, oldest first. `total` is how many there are. */
+  /** Returns the last two pages of comments, oldest first. `total` is the issue's comment count. */
   async newestComments(number: number, total: number): Promise<readonly Comment[]> {
     const lastPage = Math.ceil(total / pageSize);
     const comments: Comment[] = [];
     for (let page = Math.max(1, lastPage - 1); page <= lastPage; page += 1) {
-      const about = { ...this.#where, issue_number: number };
-      const { data } = await this.#octokit.rest.issues.listComments({ ...about, page, per_page: pageSize });
-      comments.push(...parsed(z.array(commentSchema), data));
+      const params = { ...this.#repoParams, issue_number: number };
+      const { data } = await this.#octokit.rest.issues.listComments({ ...params, page, per_page: pageSize });
+      comments.push(...parseResponse(z.array(commentSchema), data));
     }
     return comments;
   }
 
-  /** What has happened to it, such as `closed`, oldest first. See https://docs.github.com/en/rest/using-the-rest-api/issue-event-types */
+  /**
+   * Lists an issue's events, such as `closed`, oldest first. See
+   * https://docs.github.com/en/rest/using-the-rest-api/issue-event-types
+   */
   async events(number: number): Promise<readonly ApiIssueEvent[]> {
-    const asked = { ...this.#where, issue_number: number, per_page: pageSize };
-    const events = await this.#octokit.paginate(this.#octokit.rest.issues.listEvents, asked);
-    return parsed(z.array(eventSchema), events);
+    const params = { ...this.#repoParams, issue_number: number, per_page: pageSize };
+    const events = await this.#octokit.paginate(this.#octokit.rest.issues.listEvents, params);
+    return parseResponse(z.array(eventSchema), events);
   }
 
-  /** Returns its id. */
+  /** Posts a comment and returns its id. */
   async comment(number: number, body: string): Promise<number> {
-    const { data } = await this.#octokit.rest.issues.createComment({ ...this.#where, issue_number: number, body });
-    return parsed(commentSchema, data).id;
+    const { data } = await this.#octokit.rest.issues.createComment({ ...this.#repoParams, issue_number: number, body });
+    return parseResponse(commentSchema, data).id;
   }
 
-  /** Writes these comments, except for those whose marker is there already. */
+  /** Posts each comment unless an existing comment contains its marker. */
   async commentOnce(
     number: number,
-    said: readonly { readonly marker: string; readonly body: string }[],
+    newComments: readonly { readonly marker: string; readonly body: string }[],
   ): Promise<void> {
-    if (said.length === 0) return;
-    const known = await this.comments(number);
-    for (const { marker, body } of said) {
-      if (!known.some((one) => one.body?.includes(marker))) await this.comment(number, body);
+    if (newComments.length === 0) return;
+    const existing = await this.comments(number);
+    for (const { marker, body } of newComments) {
+      if (!existing.some((comment) => comment.body?.includes(marker))) await this.comment(number, body);
     }
   }
 
   async edit(comment: number, body: string): Promise<void> {
-    await this.#octokit.rest.issues.updateComment({ ...this.#where, comment_id: comment, body });
+    await this.#octokit.rest.issues.updateComment({ ...this.#repoParams, comment_id: comment, body });
   }
 
   async remove(comment: number): Promise<void> {
-    await this.#octokit.rest.issues.deleteComment({ ...this.#where, comment_id: comment });
+    await this.#octokit.rest.issues.deleteComment({ ...this.#repoParams, comment_id: comment });
   }
 
-  /** GitHub creates labels that the repository lacks. Returns false if the login may not add them. */
+  /** Adds labels, which GitHub creates if necessary. Returns false if the login lacks permission. */
   async addLabels(number: number, labels: readonly string[]): Promise<boolean> {
     if (labels.length === 0) return true;
     try {
-      await this.#octokit.rest.issues.addLabels({ ...this.#where, issue_number: number, labels: [...labels] });
+      await this.#octokit.rest.issues.addLabels({ ...this.#repoParams, issue_number: number, labels: [...labels] });
       return true;
     } catch (error) {
       if (error instanceof ForgeError && ['forbidden', 'not-found', 'invalid'].includes(error.code)) return false;

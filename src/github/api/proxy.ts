@@ -1,22 +1,23 @@
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** Node's `fetch` ignores the proxy variables that git and `gh` obey. */
-export function fetchFor(env: Readonly<Record<string, string | undefined>>): Fetch {
-  const setting = (name: string): string => env[name] || env[name.toUpperCase()] || '';
-  const [httpProxy = '', httpsProxy = ''] = ['http_proxy', 'https_proxy'].map((name) => withScheme(setting(name)));
+/** Returns a `fetch` that honors the proxy variables, as git and `gh` do. Node's own `fetch` ignores them. */
+export function createProxyAwareFetch(env: Readonly<Record<string, string | undefined>>): Fetch {
+  const readVariable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
+  const [httpProxy = '', httpsProxy = ''] = ['http_proxy', 'https_proxy'].map((name) => withScheme(readVariable(name)));
   if (httpProxy === '' && httpsProxy === '') return (url, init) => fetch(url, init);
-  let proxied: Promise<Fetch> | undefined;
+  let proxiedFetch: Promise<Fetch> | undefined;
   const load = async (): Promise<Fetch> => {
-    // Slow to load. Its dispatchers work only with its own `fetch`, whose types differ from Node's in name only.
+    // Import undici lazily because it is slow to load. Its dispatchers work only with its own `fetch`, whose types
+    // differ from Node's only in name.
     const undici = await import('undici');
-    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: setting('no_proxy') });
+    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: readVariable('no_proxy') });
     return (url, init) => undici.fetch(url, { ...(init as object), dispatcher }) as Promise<Response>;
   };
   return async (url, init) => {
-    proxied ??= load();
-    return (await proxied)(url, init);
+    proxiedFetch ??= load();
+    return (await proxiedFetch)(url, init);
   };
 }
 
-/** Like curl, this takes `proxy:3128`. */
+/** Adds a default scheme, so that `proxy:3128` works as it does in curl. */
 const withScheme = (proxy: string): string => (proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`);

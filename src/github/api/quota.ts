@@ -2,10 +2,10 @@ import { z } from 'zod';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { GitHubLogin } from '../logins/login.ts';
 
-/** The part of the person's quota that watching never uses. */
-const reserve = 0.4;
+/** The fraction of the user's quota that polling never uses. */
+const reservedFraction = 0.4;
 
-/** What GitHub said about the quota of this PC's token. */
+/** The rate limit status that GitHub reported for this PC's token. */
 export interface RateLimit {
   readonly limit: number;
   readonly remaining: number;
@@ -18,42 +18,42 @@ const headersSchema = z.object({
   'x-ratelimit-reset': z.coerce.number().positive(),
 });
 
-/** One rate limit of a login. */
+/** Tracks one rate limit (REST or GraphQL) of a login. */
 export class Quota {
-  known: RateLimit | null = null;
-  /** GitHub may ban a client that asks again before this time. */
+  latest: RateLimit | null = null;
+  /** Send no request before this time, or GitHub may ban the client. */
   blockedUntil = 0;
 
-  /** Reads the headers of an answer. */
-  note(headers: unknown): void {
+  /** Updates the status from a response's headers. */
+  update(headers: unknown): void {
     const { data } = headersSchema.safeParse(headers);
     if (data === undefined) return;
-    this.known = {
+    this.latest = {
       limit: data['x-ratelimit-limit'],
       remaining: data['x-ratelimit-remaining'],
       resetAt: wallMs(data['x-ratelimit-reset'] * 1_000),
     };
   }
 
-  isFree(now: number): boolean {
-    return this.freeAt(now) <= now;
+  canPoll(now: number): boolean {
+    return this.nextPollAt(now) <= now;
   }
 
-  /** When the next poll may be sent: now, or once the quota is full again. */
-  freeAt(now: number): WallMs {
-    const { limit = 1, remaining = 1, resetAt = now } = this.known ?? {};
-    const isLow = remaining <= limit * reserve && resetAt > now;
+  /** Returns the earliest time for the next poll: now, or when the block ends or the quota resets. */
+  nextPollAt(now: number): WallMs {
+    const { limit = 1, remaining = 1, resetAt = now } = this.latest ?? {};
+    const isLow = remaining <= limit * reservedFraction && resetAt > now;
     return wallMs(Math.max(now, this.blockedUntil, isLow ? resetAt : 0));
   }
 }
 
 export type Quotas = Readonly<Record<'rest' | 'graphql', Quota>>;
 
-const byLogin = new WeakMap<GitHubLogin, Quotas>();
+const quotasByLogin = new WeakMap<GitHubLogin, Quotas>();
 
-/** All clients of a login share them, so that a pause that GitHub demands of one applies to all. */
+/** Returns a login's quotas. All clients of the login share them, so a rate limit on one client pauses them all. */
 export function quotasOf(login: GitHubLogin): Quotas {
-  const quotas = byLogin.get(login) ?? { rest: new Quota(), graphql: new Quota() };
-  byLogin.set(login, quotas);
+  const quotas = quotasByLogin.get(login) ?? { rest: new Quota(), graphql: new Quota() };
+  quotasByLogin.set(login, quotas);
   return quotas;
 }

@@ -1,13 +1,13 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed } from './answers.ts';
+import { parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
 import { createOctokit } from './github-http.ts';
 import type { GitHubSettings } from './settings.ts';
 
-/** What the mesh does on GitHub, and the permission that an App or a fine-grained token needs for it. */
-const needs = [
+/** The mesh's operations on GitHub, each with the permission that an App or a fine-grained token needs. */
+const requirements = [
   { what: 'read issues', permission: 'issues', level: 'read' },
   { what: 'push', permission: 'contents', level: 'write' },
   { what: 'open pull requests', permission: 'pull_requests', level: 'write' },
@@ -15,44 +15,56 @@ const needs = [
   { what: 'read checks', permission: 'actions', level: 'read' },
   { what: 'read commit statuses', permission: 'statuses', level: 'read' },
 ] as const;
-/** A fine-grained token cannot have this permission, but reads the jobs of GitHub Actions. */
-const needOfApp = { what: 'read checks of other services', permission: 'checks', level: 'read' } as const;
-type Need = (typeof needs)[number] | typeof needOfApp;
+/** Only an App can have this permission. A fine-grained token reads GitHub Actions jobs instead. */
+const appOnlyRequirement = { what: 'read checks of other services', permission: 'checks', level: 'read' } as const;
+type Requirement = (typeof requirements)[number] | typeof appOnlyRequirement;
 
-export interface MissingRight {
+/** A permission that the login lacks. `what` names the operation that needs it, such as `push`. */
+export interface MissingPermission {
   readonly what: string;
-  /** What to add, such as `contents: write`. */
+  /** The permission to grant, such as `contents: write`. */
   readonly permission: string;
 }
 
-export interface Rights {
-  readonly missing: readonly MissingRight[];
-  /** Rights that GitHub does not report for this kind of token. */
-  readonly unknown: readonly MissingRight[];
+export interface PermissionReport {
+  readonly missing: readonly MissingPermission[];
+  /** Permissions that GitHub does not report for this kind of token. */
+  readonly unknown: readonly MissingPermission[];
 }
 
 /**
- * Finds out what the login may not do in a repository, without writing anything there. GitHub names an App's
- * permissions and a classic token's scopes. A fine-grained token can only be tried out. @throws ForgeError
+ * Determines which permissions the login lacks in a repository, without writing to it. GitHub reports an App's
+ * permissions and a classic token's scopes. A fine-grained token has to be probed.
+ *
+ * @throws ForgeError
  */
-export async function rightsIn(settings: GitHubSettings, repository: RepositoryName): Promise<Rights> {
-  const octokit = createOctokit(settings, { pausesMs: [] });
+export async function checkPermissions(
+  settings: GitHubSettings,
+  repository: RepositoryName,
+): Promise<PermissionReport> {
+  const octokit = createOctokit(settings, { retryDelaysMs: [] });
   return settings.login.type === 'app'
-    ? rightsOfApp(octokit, settings, repository)
-    : rightsOfToken(octokit, settings, repository);
+    ? checkAppPermissions(octokit, settings, repository)
+    : checkTokenPermissions(octokit, settings, repository);
 }
 
-async function rightsOfApp(
+async function checkAppPermissions(
   octokit: Octokit,
   { login }: GitHubSettings,
   { owner, name: repo }: RepositoryName,
-): Promise<Rights> {
-  // Asks as the App itself: an installation's token may not read this.
+): Promise<PermissionReport> {
+  // Authenticate as the App itself: an installation token may not read this endpoint.
   const headers = { authorization: `Bearer ${await login.token(null)}` };
   const { data } = await octokit.rest.apps.getRepoInstallation({ owner, repo, headers });
-  const { permissions } = parsed(z.object({ permissions: z.record(z.string(), z.string()) }), data);
-  const has = ({ permission, level }: Need): boolean => [level, 'write'].includes(permissions[permission] ?? '');
-  return { missing: [...needs, needOfApp].filter((need) => !has(need)).map(asMissing), unknown: [] };
+  const { permissions } = parseResponse(z.object({ permissions: z.record(z.string(), z.string()) }), data);
+  const isGranted = ({ permission, level }: Requirement): boolean =>
+    [level, 'write'].includes(permissions[permission] ?? '');
+  return {
+    missing: [...requirements, appOnlyRequirement]
+      .filter((requirement) => !isGranted(requirement))
+      .map(toMissingPermission),
+    unknown: [],
+  };
 }
 
 const repositorySchema = z.object({
@@ -61,64 +73,67 @@ const repositorySchema = z.object({
   permissions: z.object({ push: z.boolean() }).optional(),
 });
 
-async function rightsOfToken(
+async function checkTokenPermissions(
   octokit: Octokit,
   settings: GitHubSettings,
   { owner, name: repo }: RepositoryName,
-): Promise<Rights> {
+): Promise<PermissionReport> {
   const { data, headers } = await octokit.rest.repos.get({ owner, repo });
-  const { private: isPrivate, permissions, html_url: page } = parsed(repositorySchema, data);
-  const writes = needs.filter(({ level }) => level === 'write');
+  const { private: isPrivate, permissions, html_url: page } = parseResponse(repositorySchema, data);
+  const writeRequirements = requirements.filter(({ level }) => level === 'write');
   if (permissions?.push !== true) {
-    return { missing: writes.map(({ what }) => ({ what, permission: 'write access to the repository' })), unknown: [] };
+    return {
+      missing: writeRequirements.map(({ what }) => ({ what, permission: 'write access to the repository' })),
+      unknown: [],
+    };
   }
   const scopes = headers['x-oauth-scopes']?.split(/, */);
   if (scopes !== undefined) {
-    const isEnough = scopes.includes('repo') || (!isPrivate && scopes.includes('public_repo'));
-    const missing = isEnough ? [] : needs.map(({ what }) => ({ what, permission: 'the scope repo' }));
+    const hasRepoScope = scopes.includes('repo') || (!isPrivate && scopes.includes('public_repo'));
+    const missing = hasRepoScope ? [] : requirements.map(({ what }) => ({ what, permission: 'the scope repo' }));
     return { missing, unknown: [] };
   }
-  const reads: Readonly<Record<string, () => Promise<unknown>>> = {
+  const readProbes: Readonly<Record<string, () => Promise<unknown>>> = {
     issues: () => octokit.rest.issues.listForRepo({ owner, repo, per_page: 1 }),
     actions: () => octokit.rest.actions.listWorkflowRunsForRepo({ owner, repo, per_page: 1 }),
     statuses: () => octokit.rest.repos.getCombinedStatusForRef({ owner, repo, ref: 'HEAD', per_page: 1 }),
   };
-  const missing: MissingRight[] = [];
-  for (const need of needs.filter(({ level }) => level === 'read')) {
-    if (await isForbidden(reads[need.permission])) missing.push(asMissing(need));
+  const missing: MissingPermission[] = [];
+  for (const requirement of requirements.filter(({ level }) => level === 'read')) {
+    if (await isForbidden(readProbes[requirement.permission])) missing.push(toMissingPermission(requirement));
   }
-  // If only GITHUB_API_URL is set, the token is not meant for the default server.
-  if (page.startsWith(`${settings.serverUrl}/`) && !(await mayPush(settings, { owner, name: repo })))
+  // Probe only the repository's own server. If only GITHUB_API_URL is set, the token must not go to the default server.
+  if (page.startsWith(`${settings.serverUrl}/`) && !(await canPush(settings, { owner, name: repo })))
     missing.push({ what: 'push', permission: 'contents: write' });
-  return { missing, unknown: writes.map(asMissing) };
+  return { missing, unknown: writeRequirements.map(toMissingPermission) };
 }
 
-const probeMs = 10_000;
+const probeTimeoutMs = 10_000;
 
 /**
- * The API shows the rights of a person, and not those of their token. The first request of a push tells these, and changes
- * nothing. Any other trouble with it is left to git.
+ * Checks whether the token may push. The API reports the user's permissions, not the token's, so this sends the first
+ * request of a push, which changes nothing. Only a 403 returns false: git reports any other error later.
  */
-export async function mayPush(
+export async function canPush(
   { serverUrl, login, fetch }: GitHubSettings,
   repository: RepositoryName,
 ): Promise<boolean> {
   const authorization = `Basic ${Buffer.from(`x-access-token:${await login.token(repository)}`).toString('base64')}`;
   const url = `${serverUrl}/${repository.owner}/${repository.name}.git/info/refs?service=git-receive-pack`;
   try {
-    const answer = await fetch(url, {
+    const response = await fetch(url, {
       headers: { authorization },
       redirect: 'manual',
-      signal: AbortSignal.timeout(probeMs),
+      signal: AbortSignal.timeout(probeTimeoutMs),
     });
-    await answer.body?.cancel();
-    return answer.status !== 403;
+    await response.body?.cancel();
+    return response.status !== 403;
   } catch {
     return true;
   }
 }
 
-const asMissing = ({ what, permission, level }: Need): MissingRight => ({
+const toMissingPermission = ({ what, permission, level }: Requirement): MissingPermission => ({
   what,
   permission: `${permission}: ${level}`,
 });
@@ -130,7 +145,7 @@ async function isForbidden(read: (() => Promise<unknown>) | undefined): Promise<
   } catch (error) {
     if (!(error instanceof ForgeError)) throw error;
     if (error.code === 'forbidden' || error.code === 'not-found') return true;
-    // An empty repository has no commit to ask about.
+    // An empty repository has no commit to query.
     if (error.code === 'invalid') return false;
     throw error;
   }

@@ -1,46 +1,53 @@
 import type { Octokit } from '@octokit/rest';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
 import { ForgeError } from './errors.ts';
 
-type Answer = Awaited<ReturnType<Octokit['request']>>;
+type OctokitResponse = Awaited<ReturnType<Octokit['request']>>;
 
-interface Kept {
+interface CacheEntry {
   readonly etag: string;
-  readonly answer: Answer;
+  readonly answer: OctokitResponse;
 }
 
-/** Enough for 300 open pull requests, with six answers each. With too few, every poll would read all of them again. */
-const mostKept = 2_000;
+/** Enough for 300 open pull requests with six responses each. A cache that is too small would miss on every poll. */
+const maxCacheEntries = 2_000;
 
-/** Makes repeated reads conditional. If nothing has changed, a read costs no rate limit and returns the last answer. */
-export function keepAnswers(octokit: Octokit): void {
-  const kept = new Map<string, Kept>();
+/**
+ * Adds an ETag cache to GET requests. If nothing has changed, a request returns the cached response and does not count
+ * against the rate limit.
+ */
+export function installEtagCache(octokit: Octokit): void {
+  const cache = new Map<string, CacheEntry>();
   octokit.hook.wrap('request', async (request, options) => {
     if (options.method !== 'GET' || options.headers['if-none-match'] !== undefined) return request(options);
     const { url } = octokit.request.endpoint.parse(options);
-    const known = kept.get(url);
-    if (known !== undefined) options.headers['if-none-match'] = known.etag;
+    const cached = cache.get(url);
+    if (cached !== undefined) options.headers['if-none-match'] = cached.etag;
     try {
-      const answer = await request(options);
-      const { etag } = answer.headers;
-      // A log may have many megabytes.
-      const isSmall = typeof answer.data !== 'string';
-      if (etag !== undefined && isSmall) keepNewest(kept, url, { etag, answer: structuredClone(answer) }, mostKept);
-      return answer;
+      const response = await request(options);
+      const { etag } = response.headers;
+      // Do not cache text responses: a log can be many megabytes.
+      const isCacheable = typeof response.data !== 'string';
+      if (etag !== undefined && isCacheable)
+        setBounded(cache, url, { etag, answer: structuredClone(response) }, maxCacheEntries);
+      return response;
     } catch (error) {
-      if (known === undefined || !(error instanceof ForgeError && error.status === 304)) throw error;
-      keepNewest(kept, url, known, mostKept);
-      // Octokit changes the answer when it joins pages.
-      return withNextPage(structuredClone(known.answer), new URL(url));
+      if (cached === undefined || !(error instanceof ForgeError && error.status === 304)) throw error;
+      setBounded(cache, url, cached, maxCacheEntries);
+      // Clone the response, because Octokit mutates it during pagination.
+      return withNextPage(structuredClone(cached.answer), new URL(url));
     }
   });
 }
 
-/** An ETag covers only the body. A full last page keeps it when another page begins, so that one is always asked for. */
-function withNextPage(answer: Answer, url: URL): Answer {
-  const { data, headers } = answer;
+/**
+ * Adds a `next` link to a cached page that is full. An ETag covers only the body, so a full last page keeps its ETag
+ * when a new page starts.
+ */
+function withNextPage(response: OctokitResponse, url: URL): OctokitResponse {
+  const { data, headers } = response;
   const isFull = Array.isArray(data) && data.length === Number(url.searchParams.get('per_page'));
-  if (!isFull || headers.link?.includes('rel="next"')) return answer;
+  if (!isFull || headers.link?.includes('rel="next"')) return response;
   url.searchParams.set('page', `${Number(url.searchParams.get('page') ?? 1) + 1}`);
-  return { ...answer, headers: { ...headers, link: `<${url.href}>; rel="next"` } };
+  return { ...response, headers: { ...headers, link: `<${url.href}>; rel="next"` } };
 }

@@ -1,24 +1,28 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { parsed, unlessHidden } from './answers.ts';
+import { nullIfInaccessible, parseResponse } from './answers.ts';
 
 export const slugOf = ({ owner, name }: RepositoryName): string => `${owner}/${name}`;
-export const isSame = (a: RepositoryName, b: RepositoryName): boolean =>
+export const isSameRepository = (a: RepositoryName, b: RepositoryName): boolean =>
   slugOf(a).toLowerCase() === slugOf(b).toLowerCase();
 
 /**
- * Whether what people wrote in one repository may be repeated in another. Text from a private repository must not appear
- * in a public one. @throws ForgeError
+ * Whether text from one repository may be quoted in another. Text from a private repository must not appear in a public
+ * one.
+ *
+ * @throws ForgeError
  */
-export async function mayRepeat(octokit: Octokit, from: RepositoryName, to: RepositoryName): Promise<boolean> {
-  if (isSame(from, to)) return true;
-  const [source, target] = await Promise.all([from, to].map((one) => isPrivate(octokit, one)));
-  return source === false || target === true;
+export async function canQuoteAcross(octokit: Octokit, from: RepositoryName, to: RepositoryName): Promise<boolean> {
+  if (isSameRepository(from, to)) return true;
+  const [isSourcePrivate, isTargetPrivate] = await Promise.all(
+    [from, to].map((repository) => isPrivate(octokit, repository)),
+  );
+  return isSourcePrivate === false || isTargetPrivate === true;
 }
 
-/** Null if this login may not see it. */
+/** Returns null if this login cannot see the repository. */
 async function isPrivate(octokit: Octokit, { owner, name: repo }: RepositoryName): Promise<boolean | null> {
-  const found = await unlessHidden(octokit.rest.repos.get({ owner, repo }));
-  return found && parsed(z.object({ private: z.boolean() }), found.data).private;
+  const response = await nullIfInaccessible(octokit.rest.repos.get({ owner, repo }));
+  return response && parseResponse(z.object({ private: z.boolean() }), response.data).private;
 }

@@ -7,74 +7,75 @@ import { fromComment, type WatchedComment } from '../watch/events.ts';
 import type { IssueRound } from '../watch/triggers.ts';
 import type { BlockedClient } from './client.ts';
 
-interface Parts {
+interface BlockedIssuesDeps {
   readonly client: BlockedClient;
   readonly rounds: (key: TaskKey) => readonly IssueRound[];
 }
 
 /**
- * The labelled issues that wait until others are closed. Nothing is stored: the mesh says on each of them that it
- * waits, and every PC finds these comments. All asynchronous methods throw ForgeError.
+ * Tracks the labelled issues that are blocked until other issues close. Nothing is persisted: the mesh posts a
+ * "blocked" comment on each issue, and every PC rebuilds the set from these comments. All async methods throw
+ * ForgeError.
  */
 export class BlockedIssues {
-  readonly #parts: Parts;
-  /** Null until the comments were read that are too old for the list of recent ones. */
-  #known: Set<number> | null = null;
+  readonly #deps: BlockedIssuesDeps;
+  /** Null until the first `sync`, which also scans comments that are too old for the recent list. */
+  #blocked: Set<number> | null = null;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(deps: BlockedIssuesDeps) {
+    this.#deps = deps;
   }
 
   has(issue: number): boolean {
-    return this.#known?.has(issue) === true;
+    return this.#blocked?.has(issue) === true;
   }
 
-  /** `recent` are the comments that nobody has read yet. */
-  async learn(repository: RepositoryName, { label }: Watch, recent: readonly WatchedComment[]): Promise<void> {
-    const { client, rounds } = this.#parts;
-    const known = this.#known ?? new Set();
-    const trusted = new Map<string, boolean>();
+  /** Updates the set of blocked issues from `recent`, the comments that have not been processed yet. */
+  async sync(repository: RepositoryName, { label }: Watch, recent: readonly WatchedComment[]): Promise<void> {
+    const { client, rounds } = this.#deps;
+    const blocked = this.#blocked ?? new Set();
+    const trustByLogin = new Map<string, boolean>();
     const seen = new Set<number>();
     for (const comment of recent.filter(({ body }) => isProgressComment(body))) {
       const { issue, by } = fromComment(comment) ?? {};
       if (issue === undefined || by == null) continue;
-      trusted.set(by.login, trusted.get(by.login) ?? (await client.isTrusted(repository, by.login)));
-      if (!trusted.get(by.login)) continue;
+      trustByLogin.set(by.login, trustByLogin.get(by.login) ?? (await client.isTrusted(repository, by.login)));
+      if (!trustByLogin.get(by.login)) continue;
       seen.add(issue);
-      if (isBlockedComment(comment.body)) known.add(issue);
-      else known.delete(issue);
+      if (isBlockedComment(comment.body)) blocked.add(issue);
+      else blocked.delete(issue);
     }
-    for (const issue of this.#known === null ? await client.labelled(repository, label) : []) {
+    for (const issue of this.#blocked === null ? await client.listLabelledIssues(repository, label) : []) {
       const isIdle = rounds(issueKey(repository, issue)).every(({ endedAt }) => endedAt !== null);
-      if (!seen.has(issue) && isIdle && (await client.hasSaid(repository, issue))) known.add(issue);
+      if (!seen.has(issue) && isIdle && (await client.hasBlockedComment(repository, issue))) blocked.add(issue);
     }
-    this.#known = known;
+    this.#blocked = blocked;
   }
 
-  /** Returns false if nothing blocks this issue. Otherwise says on it what it waits for. */
-  async holds(repository: RepositoryName, issue: number): Promise<boolean> {
-    const blockers = await this.#parts.client.blockers(repository, issue, this.#parts.rounds);
+  /** Returns whether the issue is blocked. If so, posts or updates the comment that lists its blockers. */
+  async checkBlocked(repository: RepositoryName, issue: number): Promise<boolean> {
+    const blockers = await this.#deps.client.blockers(repository, issue, this.#deps.rounds);
     if (blockers.length === 0) return false;
-    await this.#parts.client.say(repository, issue, blockers);
-    this.#known?.add(issue);
+    await this.#deps.client.updateProgressComment(repository, issue, blockers);
+    this.#blocked?.add(issue);
     return true;
   }
 
-  /** The work does not start any more, because a person stopped it or because that is not possible. */
-  async giveUp(repository: RepositoryName, issue: number): Promise<void> {
+  /** Stops waiting for an issue, because a user stopped the work or the work cannot start. */
+  async stopWaiting(repository: RepositoryName, issue: number): Promise<void> {
     if (!this.has(issue)) return;
-    await this.#parts.client.say(repository, issue, []);
-    this.#known?.delete(issue);
+    await this.#deps.client.updateProgressComment(repository, issue, []);
+    this.#blocked?.delete(issue);
   }
 
-  /** The issues that wait no longer. */
-  async freed(repository: RepositoryName): Promise<readonly number[]> {
-    const freed: number[] = [];
-    for (const issue of this.#known ?? []) {
-      const isAtWork = this.#parts.rounds(issueKey(repository, issue)).some(({ endedAt }) => endedAt === null);
-      if (isAtWork) this.#known?.delete(issue);
-      else if (!(await this.holds(repository, issue))) freed.push(issue);
+  /** Rechecks all blocked issues and returns those that are no longer blocked. */
+  async findUnblocked(repository: RepositoryName): Promise<readonly number[]> {
+    const unblocked: number[] = [];
+    for (const issue of this.#blocked ?? []) {
+      const isRunning = this.#deps.rounds(issueKey(repository, issue)).some(({ endedAt }) => endedAt === null);
+      if (isRunning) this.#blocked?.delete(issue);
+      else if (!(await this.checkBlocked(repository, issue))) unblocked.push(issue);
     }
-    return freed;
+    return unblocked;
   }
 }

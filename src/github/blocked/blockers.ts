@@ -7,48 +7,53 @@ import { fetchIssue, type IssueReadOptions, type IssueSnapshot } from '../issues
 const blockersSchema = z.array(z.object({ number: z.int(), state: z.string(), html_url: z.string() }));
 
 /**
- * The open issues that must be closed first: those that block it, and its sub-issues. They are named as people write
- * them: `#5`, or `acme/tools#5` in another repository.
+ * Returns the open issues that must be closed first: the issue's blockers and sub-issues. Each is a reference such as
+ * `#5`, or `acme/tools#5` for another repository.
+ *
  * @throws ForgeError
  */
-export async function openBlockers(
+export async function fetchOpenBlockers(
   octokit: Octokit,
   { owner, name: repo }: RepositoryName,
   issue: number,
 ): Promise<readonly string[]> {
-  const { parsed, unlessMissing } = await import('../api/answers.ts');
-  const asked = { owner, repo, issue_number: issue, per_page: 100 };
-  // Older versions of GitHub Enterprise have neither list.
-  const answers = await Promise.all([
-    unlessMissing(octokit.rest.issues.listDependenciesBlockedBy(asked)),
-    unlessMissing(octokit.rest.issues.listSubIssues(asked)),
+  const { parseResponse, nullIfNotFound } = await import('../api/answers.ts');
+  const params = { owner, repo, issue_number: issue, per_page: 100 };
+  // Older versions of GitHub Enterprise have neither endpoint.
+  const responses = await Promise.all([
+    nullIfNotFound(octokit.rest.issues.listDependenciesBlockedBy(params)),
+    nullIfNotFound(octokit.rest.issues.listSubIssues(params)),
   ]);
-  const open = answers
-    .flatMap((answer) => parsed(blockersSchema, answer?.data ?? []))
+  const openIssues = responses
+    .flatMap((response) => parseResponse(blockersSchema, response?.data ?? []))
     .filter(({ state }) => state === 'open');
-  const names = open.map(({ number, html_url: url }) => {
-    const [, home = ''] = /([^/]+\/[^/]+)\/issues\/\d+$/.exec(url) ?? [];
-    return `${home.toLowerCase() === `${owner}/${repo}`.toLowerCase() ? '' : home}#${number}`;
+  const references = openIssues.map(({ number, html_url: url }) => {
+    const [, slug = ''] = /([^/]+\/[^/]+)\/issues\/\d+$/.exec(url) ?? [];
+    return `${slug.toLowerCase() === `${owner}/${repo}`.toLowerCase() ? '' : slug}#${number}`;
   });
-  return [...new Set(names)];
+  return [...new Set(references)];
 }
 
-/** An issue that a person submits by hand. */
+/** An issue that a user submits manually. */
 export interface FoundIssue extends IssueSnapshot {
-  /** The open issues that block it. Absent: an older peer has read it. */
+  /** The open issues that block this issue. Absent if the lookup failed or an older peer read the issue. */
   readonly blockedBy?: readonly string[];
-  /** The open pull requests that close it once they are merged. Absent: as above. */
+  /** The open pull requests that will close this issue when merged. Absent in the same cases as `blockedBy`. */
   readonly solvedBy?: readonly string[];
 }
 
-/** @throws ForgeError */
+/**
+ * Fetches an issue together with its blockers and closing pull requests.
+ *
+ * @throws ForgeError
+ */
 export async function findIssue(
   env: Environment,
-  asked: RepositoryName,
+  repository: RepositoryName,
   number: number,
-  reading: IssueReadOptions,
+  readOptions: IssueReadOptions,
 ): Promise<FoundIssue> {
-  const [{ createOctokit }, { gitHubSettings }, { ForgeError }, { openSolutions }] = await Promise.all([
+  const [{ createOctokit }, { gitHubSettings }, { ForgeError }, { fetchClosingPulls }] = await Promise.all([
     import('../api/github-http.ts'),
     import('../api/settings.ts'),
     import('../api/errors.ts'),
@@ -56,17 +61,21 @@ export async function findIssue(
   ]);
   const settings = gitHubSettings(env);
   const octokit = createOctokit(settings);
-  // Both are only for notes. They are asked beside the issue, whose errors come first.
-  const known = <T>(found: Promise<T>): Promise<T | undefined> =>
-    found.catch((error) => (error instanceof ForgeError ? undefined : Promise.reject(error)));
-  const solutions = async (): Promise<readonly string[]> => {
-    // GitHub answers GraphQL only after a login.
+  // Both lookups are only informational, so ignore their forge errors. They run concurrently with the issue fetch,
+  // whose errors take precedence.
+  const ignoreForgeError = <T>(lookup: Promise<T>): Promise<T | undefined> =>
+    lookup.catch((error) => (error instanceof ForgeError ? undefined : Promise.reject(error)));
+  const fetchClosingReferences = async (): Promise<readonly string[]> => {
+    // GitHub's GraphQL API requires authentication.
     if ((await settings.login.token(null)) === null) return [];
-    return (await openSolutions(octokit, asked, number)).map(({ reference }) => reference);
+    return (await fetchClosingPulls(octokit, repository, number)).map(({ reference }) => reference);
   };
-  const notes = Promise.all([known(openBlockers(octokit, asked, number)), known(solutions())]);
-  notes.catch(() => {});
-  const issue = await fetchIssue(env, asked, number, reading);
-  const [blockedBy, solvedBy] = await notes;
+  const lookups = Promise.all([
+    ignoreForgeError(fetchOpenBlockers(octokit, repository, number)),
+    ignoreForgeError(fetchClosingReferences()),
+  ]);
+  lookups.catch(() => {});
+  const issue = await fetchIssue(env, repository, number, readOptions);
+  const [blockedBy, solvedBy] = await lookups;
   return { ...issue, ...(blockedBy && { blockedBy }), ...(solvedBy && { solvedBy }) };
 }

@@ -1,19 +1,19 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { unlessHidden } from '../api/answers.ts';
+import { nullIfInaccessible } from '../api/answers.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { askGraphql } from '../api/graphql.ts';
+import { runGraphql } from '../api/graphql.ts';
 
-export interface Solution {
+export interface ClosingPull {
   /** `#5`, or `acme/tools#5` in another repository. */
   readonly reference: string;
-  /** Whether its branch is in the issue's repository. */
-  readonly isHere: boolean;
+  /** Whether the pull request's branch is in the issue's repository. */
+  readonly isSameRepository: boolean;
   readonly branch: string;
 }
 
-/** GitHub also lists the pull requests that were merged before. */
-const solutions = {
+/** GitHub also lists pull requests that are already merged, so the schema filters by state. */
+const closingPullsQuery = {
   query: `query Solutions($owner: String!, $name: String!, $number: Int!) {
     repository(owner: $owner, name: $name) {
       nameWithOwner
@@ -45,22 +45,32 @@ const solutions = {
         }),
       }),
     })
-    .transform(({ repository: { nameWithOwner: here, issue } }) =>
-      (issue.closedByPullRequestsReferences?.nodes ?? []).flatMap((pull): readonly Solution[] => {
+    .transform(({ repository: { nameWithOwner: issueRepository, issue } }) =>
+      (issue.closedByPullRequestsReferences?.nodes ?? []).flatMap((pull): readonly ClosingPull[] => {
         if (pull?.state !== 'OPEN') return [];
         const { number, headRefName: branch, isCrossRepository, repository } = pull;
-        const elsewhere = repository?.nameWithOwner === here ? '' : (repository?.nameWithOwner ?? '');
-        return [{ reference: `${elsewhere}#${number}`, isHere: elsewhere === '' && !isCrossRepository, branch }];
+        const repositoryPrefix = repository?.nameWithOwner === issueRepository ? '' : (repository?.nameWithOwner ?? '');
+        return [
+          {
+            reference: `${repositoryPrefix}#${number}`,
+            isSameRepository: repositoryPrefix === '' && !isCrossRepository,
+            branch,
+          },
+        ];
       }),
     ),
   problem: 'GitHub does not say which pull requests solve the issue',
   fix: 'let the token read pull requests',
 };
 
-/** The open pull requests that close the issue once they are merged. @throws ForgeError */
-export const openSolutions = async (
+/**
+ * Returns the open pull requests that will close the issue when merged.
+ *
+ * @throws ForgeError
+ */
+export const fetchClosingPulls = async (
   octokit: Octokit,
   repository: RepositoryName,
   issue: number,
-): Promise<readonly Solution[]> =>
-  (await unlessHidden(askGraphql(octokit, repository, solutions, { number: issue }))) ?? [];
+): Promise<readonly ClosingPull[]> =>
+  (await nullIfInaccessible(runGraphql(octokit, repository, closingPullsQuery, { number: issue }))) ?? [];

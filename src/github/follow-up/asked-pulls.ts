@@ -2,59 +2,62 @@ import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../api/github.ts';
 import type { EventContext } from '../watch/handle.ts';
 import type { TriggerHistory } from '../watch/history.ts';
-import { memoryMs } from '../watch/triggers.ts';
+import { maxEventAgeMs } from '../watch/triggers.ts';
 import type { PullClient } from './client.ts';
-import type { OwnPull, PullMesh } from './pull-mesh.ts';
+import type { PullMesh, TrackedPull } from './pull-mesh.ts';
 
-interface Parts {
-  readonly client: Pick<PullClient, 'obstacleTo'>;
+interface PullCommandsDeps {
+  readonly client: Pick<PullClient, 'findCommandObstacle'>;
   readonly mesh: Pick<PullMesh, 'ownPulls'>;
   readonly history: TriggerHistory;
   readonly now: () => WallMs;
 }
 
 /**
- * What people ask for on pull requests, with the same words as on issues. On the mesh's own, that also applies to the
- * issue. Somebody else's is looked after from then on, like the mesh's own.
+ * Handles user commands on pull requests, which have the same syntax as on issues. A command on one of the mesh's pull
+ * requests also applies to its issue. A start command on someone else's pull request makes the mesh adopt and follow
+ * it.
  */
-export class AskedPulls {
-  readonly #parts: Parts;
+export class PullCommands {
+  readonly #deps: PullCommandsDeps;
   readonly #adopted = new Set<number>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(deps: PullCommandsDeps) {
+    this.#deps = deps;
   }
 
-  /** Handles the events of pull requests. Only the follower starts tasks for them. */
-  deskFor(context: EventContext, repository: RepositoryName): EventContext {
-    const { client, mesh, history } = this.#parts;
-    const own = new Map(mesh.ownPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]));
-    const topicOf = (pull: number): number => own.get(pull) ?? pull;
+  /** Adapts the event context for events on pull requests. The context starts no tasks: only the follower does that. */
+  eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
+    const { client, mesh, history } = this.#deps;
+    const issueByPull = new Map(
+      mesh.ownPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]),
+    );
+    const issueNumberOf = (pull: number): number => issueByPull.get(pull) ?? pull;
     return {
       ...context,
       history: {
         add: (trigger) => {
-          if (!own.has(trigger.issue) && trigger.type === 'start') this.#adopted.add(trigger.issue);
-          history.add({ ...trigger, issue: topicOf(trigger.issue) });
+          if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adopted.add(trigger.issue);
+          history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
         },
-        stoppedAt: (pull, until) => history.stoppedAt(topicOf(pull), until),
+        stoppedAt: (pull, until) => history.stoppedAt(issueNumberOf(pull), until),
       },
-      // Every request counts, whatever came before it.
+      // Report a finished round, so that every command is accepted regardless of earlier ones.
       rounds: (pull) => [{ askedAt: wallMs(0), endedAt: wallMs(0), pull }],
       isBlocked: async () => false,
       isFull: () => false,
-      start: ({ issue, at }) => client.obstacleTo(repository, issue, at),
+      start: ({ issue, at }) => client.findCommandObstacle(repository, issue, at),
       stop: async () => {},
     };
   }
 
-  /** Somebody else's pull requests that the mesh looks after, or did until a person stopped it. */
-  adopted(repository: RepositoryName): readonly OwnPull[] {
-    const { mesh, history, now } = this.#parts;
-    const own = new Set(mesh.ownPulls(repository).map(({ number }) => number));
+  /** Returns other users' pull requests that the mesh has adopted, including those that a user has since stopped. */
+  adopted(repository: RepositoryName): readonly TrackedPull[] {
+    const { mesh, history, now } = this.#deps;
+    const meshPullNumbers = new Set(mesh.ownPulls(repository).map(({ number }) => number));
     return [...this.#adopted].flatMap((number) => {
       const askedAt = history.startedAt(number);
-      if (own.has(number) || askedAt === null || askedAt < now() - memoryMs) return [];
+      if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];
       return { number, task: null, issue: null, askedAt };
     });
   }

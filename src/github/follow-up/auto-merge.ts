@@ -1,16 +1,16 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { parsed } from '../api/answers.ts';
-import { branchRules, parametersIn } from '../api/branch-rules.ts';
+import { parseResponse } from '../api/answers.ts';
+import { fetchBranchRules, ruleParameters } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { askGraphql } from '../api/graphql.ts';
+import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';
-import { isByQueue } from './merge-queue.ts';
+import { isRemovedByQueue } from './merge-queue.ts';
 import type { OpenPull } from './open-pull.ts';
 
-/** In the order in which GitHub offers them. */
-const methods = ['merge', 'squash', 'rebase'] as const;
+/** The merge methods, in the order in which GitHub offers them. */
+const mergeMethods = ['merge', 'squash', 'rebase'] as const;
 
 const settingsSchema = z.object({
   allow_auto_merge: z.boolean().optional(),
@@ -19,12 +19,13 @@ const settingsSchema = z.object({
   allow_rebase_merge: z.boolean().default(true),
 });
 
-const mergingSchema = z.object({ allowed_merge_methods: z.array(z.string()).optional() });
+const pullRequestRuleSchema = z.object({ allowed_merge_methods: z.array(z.string()).optional() });
 
-/** It was switched on before. If it is off now, somebody wants that. */
-const earlier = /^(?:auto_(?:merge|squash|rebase)_(?:en|dis)abled|(?:added_to|removed_from)_merge_queue)$/;
+/** Matches events that show auto-merge was enabled before. If it is off now, that is intentional. */
+const autoMergeEventPattern =
+  /^(?:auto_(?:merge|squash|rebase)_(?:en|dis)abled|(?:added_to|removed_from)_merge_queue)$/;
 
-const question = {
+const enableAutoMergeMutation = {
   query: `mutation AutoMerge($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
     enablePullRequestAutoMerge(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) {
       pullRequest { isDraft }
@@ -35,8 +36,8 @@ const question = {
   fix: 'if nothing is left to wait for, merge it yourself, or require a review or checks',
 };
 
-/** With an administrator's login, GitHub merges even against the rules. So `#isReady` first asks what they say. */
-const merging = {
+/** With an administrator's token, this mutation bypasses branch rules. So always call `#isReady` first. */
+const mergeMutation = {
   query: `mutation Merge($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
     mergePullRequest(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) {
       pullRequest { isDraft }
@@ -47,10 +48,13 @@ const merging = {
   fix: 'merge it yourself',
 };
 
-/** What GitHub says about a pull request that may be merged now. Only checks that are not required may be missing. */
+/** The `mergeable_state` values that allow an immediate merge. At most optional checks have not passed. */
 const readyStates = new Set(['clean', 'unstable', 'has_hooks']);
 
-/** GitHub's own auto-merge. The repository's rules decide when a pull request is merged. All methods throw ForgeError. */
+/**
+ * Controls GitHub's auto-merge feature. The repository's rules decide when a pull request is merged. All methods throw
+ * ForgeError.
+ */
 export class AutoMerge {
   readonly #octokit: Octokit;
 
@@ -58,42 +62,45 @@ export class AutoMerge {
     this.#octokit = octokit;
   }
 
-  /** Why it cannot be used in the repository. Null if it can. */
-  async problemIn({ owner, name: repo }: RepositoryName): Promise<string | null> {
+  /** Returns why auto-merge is unavailable in the repository, or null if it is available. */
+  async findProblem({ owner, name: repo }: RepositoryName): Promise<string | null> {
     return autoMergeProblem((await this.#octokit.rest.repos.get({ owner, repo })).data);
   }
 
   /**
-   * Switches it on, but only once: a person may switch it off again. GitHub itself does so when the merge queue removes a
-   * pull request. `isRepaired`: the mesh has fixed checks since, so that it can go on. If the `required` checks have all
-   * passed, GitHub refuses to wait for nothing. The mesh then merges at once, and returns true.
+   * Enables auto-merge only once, so that a user can turn it off again. GitHub also turns it off when the merge queue
+   * removes the pull request. In that case it is re-enabled if `isRepaired`, which means that the mesh has since fixed
+   * the checks.
+   *
+   * GitHub refuses auto-merge if all `required` checks have already passed. The method then merges immediately and
+   * returns true.
    */
   async enable(pull: OpenPull, isRepaired: boolean, required: ReadonlySet<string>): Promise<boolean> {
     const { repository, number, base, nodeId: id, head } = pull;
     const events = await new IssueClient(this.#octokit, repository).events(number);
-    const last = events.findLast(({ event }) => earlier.test(event));
-    if (last !== undefined && !(isRepaired && isByQueue(last))) return false;
+    const lastEvent = events.findLast(({ event }) => autoMergeEventPattern.test(event));
+    if (lastEvent !== undefined && !(isRepaired && isRemovedByQueue(lastEvent))) return false;
     const how = (await this.#methodFor(repository, base)).toUpperCase();
     try {
-      await askGraphql(this.#octokit, repository, question, { id, how, head });
+      await runGraphql(this.#octokit, repository, enableAutoMergeMutation, { id, how, head });
       return false;
     } catch (error) {
       const isRefused = error instanceof ForgeError && error.code === 'forbidden';
       if (!isRefused || required.size === 0 || !(await this.#isReady(pull, required))) throw error;
-      await askGraphql(this.#octokit, repository, merging, { id, how, head });
+      await runGraphql(this.#octokit, repository, mergeMutation, { id, how, head });
       return true;
     }
   }
 
-  /** Merges the base into the pull request, as GitHub's button *Update branch* does. */
-  async update({ repository: { owner, name: repo }, number, head }: OpenPull): Promise<void> {
+  /** Merges the base into the pull request, like GitHub's *Update branch* button. */
+  async updateBranch({ repository: { owner, name: repo }, number, head }: OpenPull): Promise<void> {
     await this.#octokit.rest.pulls.updateBranch({ owner, repo, pull_number: number, expected_head_sha: head });
   }
 
   async #isReady({ repository, number, checks }: OpenPull, required: ReadonlySet<string>): Promise<boolean> {
     const hasPassed = (name: string): boolean => {
-      const same = checks.filter((check) => check.name === name);
-      return same.length > 0 && same.every(({ state }) => state === 'passed');
+      const namedChecks = checks.filter((check) => check.name === name);
+      return namedChecks.length > 0 && namedChecks.every(({ state }) => state === 'passed');
     };
     if (![...required].every(hasPassed)) return false;
     const { owner, name: repo } = repository;
@@ -103,24 +110,25 @@ export class AutoMerge {
 
   async #methodFor(repository: RepositoryName, branch: string): Promise<string> {
     const { owner, name: repo } = repository;
-    const settings = parsed(settingsSchema, (await this.#octokit.rest.repos.get({ owner, repo })).data);
-    const rules = await branchRules(this.#octokit, repository, branch);
-    const limits = parametersIn(rules, 'pull_request', mergingSchema);
-    const isAllowed: Readonly<Record<(typeof methods)[number], boolean>> = {
+    const settings = parseResponse(settingsSchema, (await this.#octokit.rest.repos.get({ owner, repo })).data);
+    const rules = await fetchBranchRules(this.#octokit, repository, branch);
+    const pullRules = ruleParameters(rules, 'pull_request', pullRequestRuleSchema);
+    const isAllowed: Readonly<Record<(typeof mergeMethods)[number], boolean>> = {
       merge: settings.allow_merge_commit && rules.every(({ type }) => type !== 'required_linear_history'),
       squash: settings.allow_squash_merge,
       rebase: settings.allow_rebase_merge,
     };
-    const allowed = methods.filter(
+    const allowed = mergeMethods.filter(
       (method) =>
-        isAllowed[method] && limits.every(({ allowed_merge_methods: some }) => some?.includes(method) !== false),
+        isAllowed[method] &&
+        pullRules.every(({ allowed_merge_methods: allowedMethods }) => allowedMethods?.includes(method) !== false),
     );
     return allowed[0] ?? 'merge';
   }
 }
 
-/** `repository`: as GitHub describes it. */
+/** Returns why auto-merge is unavailable, or null. `repository` is the REST API's repository object. */
 export const autoMergeProblem = (repository: unknown): string | null =>
-  parsed(settingsSchema, repository).allow_auto_merge === false
+  parseResponse(settingsSchema, repository).allow_auto_merge === false
     ? 'the repository does not allow auto-merge: switch it on in its settings, under Pull Requests'
     : null;

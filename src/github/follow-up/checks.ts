@@ -1,40 +1,42 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { printable } from '../../base/lines.ts';
-import { parsed, unlessHidden } from '../api/answers.ts';
-import { type MergeRules, mergeRules } from '../api/branch-rules.ts';
+import { stripControlCharacters } from '../../base/lines.ts';
+import { nullIfInaccessible, parseResponse } from '../api/answers.ts';
+import { fetchMergeRules, type MergeRules } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
 import { visibleText } from '../issue-text.ts';
 import type { FailedCheck, PullCheck } from './open-pull.ts';
-import { logOfStep, stepSchema } from './step-log.ts';
+import { extractStepLog, stepSchema } from './step-log.ts';
 
 const pageSize = 100;
-/** After a refusal, ask again this much later: a person may have given the token more rights. */
-const askAgainMs = 3_600_000;
-/** How long the rules of a branch are remembered. */
-const rulesMs = 5 * 60_000;
-/**
- * A service reports that it works on a commit, and later the result. If nothing comes for this long, it waits for a
- * person, for example to sign an agreement.
- */
-const silentMs = 10 * 60_000;
-/** In characters. */
-const mostSaid = 4_000;
-const mostAnnotations = 30;
+/** How long to wait before retrying a forbidden request. The user may have granted the permission by then. */
+const forbiddenRetryMs = 3_600_000;
+/** How long branch rules are cached. */
+const rulesTtlMs = 5 * 60_000;
+/** A status that stays pending for this long is assumed to wait for a user, for example to sign a CLA. */
+const pendingTimeoutMs = 10 * 60_000;
+/** Maximum length of a check's output text, in characters. */
+const maxOutputLength = 4_000;
+const maxAnnotations = 30;
 
-const endsWell = new Set(['success', 'neutral', 'skipped']);
-/** `startup_failure`: the workflow file is broken. It has no log, and only a person can let an agent change it. */
-const hasNoResult = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
+const passingConclusions = new Set(['success', 'neutral', 'skipped']);
+/**
+ * Conclusions that are neither a pass nor a fixable failure. `startup_failure` means a broken workflow file: there is
+ * no log, and an agent needs the user's permission to change the file.
+ */
+const inconclusiveConclusions = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
 
 function stateOfRun(status: string, conclusion: string | null | undefined): PullCheck['state'] {
   if (status === 'waiting') return 'waiting';
   if (status !== 'completed') return 'running';
-  if (endsWell.has(conclusion ?? '')) return 'passed';
-  return hasNoResult.has(conclusion ?? '') ? 'stopped' : 'failed';
+  if (passingConclusions.has(conclusion ?? '')) return 'passed';
+  return inconclusiveConclusions.has(conclusion ?? '') ? 'stopped' : 'failed';
 }
 
-/** Only a person can sign off a commit, so an agent would be paid for nothing. */
-const unlessSignOff = (name: string, state: PullCheck['state']): PullCheck['state'] =>
+/**
+ * Treats a failed sign-off (DCO) check as stopped. Only a user can sign off a commit, so an agent run would be wasted.
+ */
+const stopIfSignOffCheck = (name: string, state: PullCheck['state']): PullCheck['state'] =>
   state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name) ? 'stopped' : state;
 
 const outputSchema = z.object({
@@ -44,7 +46,7 @@ const outputSchema = z.object({
   annotations_count: z.int().default(0),
 });
 
-/** A check run, or a job of GitHub Actions. A job has the same id as its check run. */
+/** A check run or a GitHub Actions job. A job has the same id as its check run. */
 const runSchema = z.object({
   id: z.int(),
   name: z.string(),
@@ -58,15 +60,19 @@ const runSchema = z.object({
 });
 type Run = z.infer<typeof runSchema>;
 
-const actions = 'github-actions';
+const actionsAppSlug = 'github-actions';
 
-const checkOf = ({ id, name, html_url, status, conclusion, app, output }: Run): PullCheck => ({
+const toPullCheck = ({ id, name, html_url, status, conclusion, app, output }: Run): PullCheck => ({
   name,
   url: html_url ?? null,
-  state: unlessSignOff(name, stateOfRun(status, conclusion)),
-  job: (app?.slug ?? actions) === actions ? id : null,
+  state: stopIfSignOffCheck(name, stateOfRun(status, conclusion)),
+  job: (app?.slug ?? actionsAppSlug) === actionsAppSlug ? id : null,
   run: (output?.annotations_count ?? 0) > 0 ? id : null,
-  says: [output?.title, output?.summary, output?.text].map(visibleText).filter(Boolean).join('\n').slice(0, mostSaid),
+  outputText: [output?.title, output?.summary, output?.text]
+    .map(visibleText)
+    .filter(Boolean)
+    .join('\n')
+    .slice(0, maxOutputLength),
 });
 
 const statusesSchema = z.object({
@@ -85,7 +91,7 @@ type Status = z.infer<typeof statusesSchema>['statuses'][number];
 function stateOfStatus({ state, updated_at: updated }: Status, now: number): PullCheck['state'] {
   if (state === 'success') return 'passed';
   if (state !== 'pending') return 'failed';
-  return now - Date.parse(updated ?? '') < silentMs ? 'running' : 'waiting';
+  return now - Date.parse(updated ?? '') < pendingTimeoutMs ? 'running' : 'waiting';
 }
 
 const jobSchema = z.object({
@@ -98,20 +104,20 @@ const refSchema = z.object({ object: z.object({ sha: z.string() }) });
 
 const annotationSchema = z.object({ path: z.string(), start_line: z.int(), message: z.string().nullish() });
 
-interface Where {
+interface RepoParams {
   readonly owner: string;
   readonly repo: string;
 }
 
-/** Reads the checks of a commit, and why they failed. All methods throw ForgeError. */
+/** Reads a commit's checks and the reasons for their failures. All methods throw ForgeError. */
 export class CheckClient {
   readonly #octokit: Octokit;
   readonly #now: () => number;
-  /** What the token may not read, and when to ask again: each refusal costs rate limit. */
-  readonly #forbidden = new Map<string, number>();
+  /** Maps each forbidden endpoint to its next retry time, because denied requests also count against the rate limit. */
+  readonly #forbiddenUntil = new Map<string, number>();
 
-  /** By repository and branch. */
-  readonly #rules = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
+  /** Cache of merge rules, keyed by repository and branch. */
+  readonly #rulesCache = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
 
   constructor(octokit: Octokit, now: () => number) {
     this.#octokit = octokit;
@@ -119,160 +125,176 @@ export class CheckClient {
   }
 
   /**
-   * A token that may not read check runs may still be able to read the jobs of GitHub Actions. What it cannot read is
-   * left out.
+   * Lists a commit's check runs and statuses. Falls back to GitHub Actions jobs if the token may not read check runs.
+   * Omits whatever the token cannot read.
    */
-  async of(where: Where, ref: string): Promise<readonly PullCheck[]> {
+  async listForCommit(repoParams: RepoParams, ref: string): Promise<readonly PullCheck[]> {
     const runs =
-      (await this.#unlessForbidden('runs', where, () => this.#runs(where, ref))) ??
-      (await this.#unlessForbidden('jobs', where, () => this.#jobs(where, ref))) ??
+      (await this.#nullIfForbidden('runs', repoParams, () => this.#fetchCheckRuns(repoParams, ref))) ??
+      (await this.#nullIfForbidden('jobs', repoParams, () => this.#fetchJobs(repoParams, ref))) ??
       [];
-    const statuses = await this.#unlessForbidden('statuses', where, () => this.#statuses(where, ref));
-    const latest = await this.#latest(where, ref, runs);
-    return [...latest.map(checkOf), ...(statuses ?? [])];
+    const statuses = await this.#nullIfForbidden('statuses', repoParams, () => this.#fetchStatuses(repoParams, ref));
+    const latest = await this.#keepLatestRuns(repoParams, ref, runs);
+    return [...latest.map(toPullCheck), ...(statuses ?? [])];
   }
 
-  /** Empty if there is no such branch any more. */
-  async ofBranch(where: Where, branch: string): Promise<readonly PullCheck[]> {
-    const found = await unlessHidden(this.#octokit.rest.git.getRef({ ...where, ref: `heads/${branch}` }));
-    return found === null ? [] : this.of(where, parsed(refSchema, found.data).object.sha);
+  /** Lists the checks of a branch's tip. Returns an empty list if the branch no longer exists. */
+  async listForBranch(repoParams: RepoParams, branch: string): Promise<readonly PullCheck[]> {
+    const response = await nullIfInaccessible(this.#octokit.rest.git.getRef({ ...repoParams, ref: `heads/${branch}` }));
+    return response === null ? [] : this.listForCommit(repoParams, parseResponse(refSchema, response.data).object.sha);
   }
 
-  /** What went wrong in these checks, as far as GitHub tells. */
-  failures(where: Where, failed: readonly PullCheck[]): Promise<readonly FailedCheck[]> {
+  /** Adds the failed step, the log and the annotations to each check, where available. */
+  fetchFailures(repoParams: RepoParams, failed: readonly PullCheck[]): Promise<readonly FailedCheck[]> {
     return Promise.all(
       failed.map(async (check) => ({
         ...check,
-        ...(await this.#failureOf(where, check)),
-        annotations: await this.#annotationsOf(where, check),
+        ...(await this.#fetchFailureDetails(repoParams, check)),
+        annotations: await this.#fetchAnnotations(repoParams, check),
       })),
     );
   }
 
-  async rulesOf(where: Where, branch: string): Promise<MergeRules> {
-    const id = `${where.owner}/${where.repo} ${branch}`;
-    const known = this.#rules.get(id);
-    if (known !== undefined && this.#now() - known.at < rulesMs) return known.rules;
-    const rules = await mergeRules(this.#octokit, { owner: where.owner, name: where.repo }, branch);
-    this.#rules.set(id, { at: this.#now(), rules });
+  async rulesOf(repoParams: RepoParams, branch: string): Promise<MergeRules> {
+    const id = `${repoParams.owner}/${repoParams.repo} ${branch}`;
+    const cached = this.#rulesCache.get(id);
+    if (cached !== undefined && this.#now() - cached.at < rulesTtlMs) return cached.rules;
+    const rules = await fetchMergeRules(this.#octokit, { owner: repoParams.owner, name: repoParams.repo }, branch);
+    this.#rulesCache.set(id, { at: this.#now(), rules });
     return rules;
   }
 
-  /** Whether GitHub shows this login every check, as far as is known. */
-  seesAll({ owner, repo }: Where): boolean {
-    return !['runs', 'statuses'].some((what) => this.#forbidden.has(`${what} ${owner}/${repo}`));
+  /** Whether this login can read all checks, judging by the requests so far. */
+  canReadAllChecks({ owner, repo }: RepoParams): boolean {
+    return !['runs', 'statuses'].some((endpoint) => this.#forbiddenUntil.has(`${endpoint} ${owner}/${repo}`));
   }
 
   /**
-   * Lets GitHub Actions run failed jobs once more, because tests often fail by chance. Returns false if all of them have
-   * run twice, or if this login may not do it.
+   * Reruns failed GitHub Actions jobs once, in case the tests are flaky. Returns false if all jobs have already been
+   * rerun, or if this login lacks permission.
    */
-  async repeat(where: Where, failed: readonly PullCheck[]): Promise<boolean> {
-    const jobs = await Promise.all(failed.map(({ job }) => this.#jobOf(where, job)));
+  async rerunFailed(repoParams: RepoParams, failed: readonly PullCheck[]): Promise<boolean> {
+    const jobs = await Promise.all(failed.map(({ job }) => this.#fetchJob(repoParams, job)));
     const runs = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
-    const begun = await Promise.all(
+    const rerunStarted = await Promise.all(
       [...runs].map(async (run_id) => {
-        const again = this.#octokit.rest.actions.reRunWorkflowFailedJobs({ ...where, run_id });
-        return (await unlessHidden(again)) !== null;
+        const rerunRequest = this.#octokit.rest.actions.reRunWorkflowFailedJobs({ ...repoParams, run_id });
+        return (await nullIfInaccessible(rerunRequest)) !== null;
       }),
     );
-    return begun.includes(true);
+    return rerunStarted.includes(true);
   }
 
-  async #unlessForbidden<T>(what: string, { owner, repo }: Where, ask: () => Promise<T>): Promise<T | null> {
-    const id = `${what} ${owner}/${repo}`;
-    if ((this.#forbidden.get(id) ?? 0) > this.#now()) return null;
+  async #nullIfForbidden<T>(endpoint: string, { owner, repo }: RepoParams, send: () => Promise<T>): Promise<T | null> {
+    const id = `${endpoint} ${owner}/${repo}`;
+    if ((this.#forbiddenUntil.get(id) ?? 0) > this.#now()) return null;
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       if (!(error instanceof ForgeError && error.code === 'forbidden')) throw error;
-      this.#forbidden.set(id, this.#now() + askAgainMs);
+      this.#forbiddenUntil.set(id, this.#now() + forbiddenRetryMs);
       return null;
     }
   }
 
-  async #statuses(where: Where, ref: string): Promise<readonly PullCheck[]> {
+  async #fetchStatuses(repoParams: RepoParams, ref: string): Promise<readonly PullCheck[]> {
     const statuses: Status[] = [];
-    // Octokit's `paginate` does not recognize this list.
-    for (let page = 1, isLast = false; !isLast; page += 1) {
-      const asked = { ...where, ref, per_page: pageSize, page };
-      const { data } = await this.#octokit.rest.repos.getCombinedStatusForRef(asked);
-      const found = parsed(statusesSchema, data).statuses;
-      statuses.push(...found);
-      isLast = found.length < pageSize;
+    // Paginate manually: Octokit's `paginate` does not support this response.
+    for (let page = 1, isLastPage = false; !isLastPage; page += 1) {
+      const params = { ...repoParams, ref, per_page: pageSize, page };
+      const { data } = await this.#octokit.rest.repos.getCombinedStatusForRef(params);
+      const pageStatuses = parseResponse(statusesSchema, data).statuses;
+      statuses.push(...pageStatuses);
+      isLastPage = pageStatuses.length < pageSize;
     }
     return statuses.map((status) => ({
       name: status.context,
       url: status.target_url ?? null,
-      state: unlessSignOff(status.context, stateOfStatus(status, this.#now())),
+      state: stopIfSignOffCheck(status.context, stateOfStatus(status, this.#now())),
       job: null,
       run: null,
-      says: status.description ?? '',
+      outputText: status.description ?? '',
     }));
   }
 
-  async #runs(where: Where, ref: string): Promise<readonly Run[]> {
-    const asked = { ...where, ref, per_page: pageSize };
-    return parsed(z.array(runSchema), await this.#octokit.paginate(this.#octokit.rest.checks.listForRef, asked));
+  async #fetchCheckRuns(repoParams: RepoParams, ref: string): Promise<readonly Run[]> {
+    const params = { ...repoParams, ref, per_page: pageSize };
+    return parseResponse(
+      z.array(runSchema),
+      await this.#octokit.paginate(this.#octokit.rest.checks.listForRef, params),
+    );
   }
 
-  async #jobs(where: Where, ref: string): Promise<readonly Run[]> {
+  async #fetchJobs(repoParams: RepoParams, ref: string): Promise<readonly Run[]> {
     const list = this.#octokit.rest.actions.listJobsForWorkflowRun;
-    const jobs = (await this.#workflowRuns(where, ref)).map(async ({ id, check_suite_id: suite }) => {
-      const found = await this.#octokit.paginate(list, { ...where, run_id: id, per_page: pageSize });
-      return found.map((job) => ({ ...job, ...(suite !== undefined && { check_suite: { id: suite } }) }));
+    const jobs = (await this.#fetchWorkflowRuns(repoParams, ref)).map(async ({ id, check_suite_id: suite }) => {
+      const runJobs = await this.#octokit.paginate(list, { ...repoParams, run_id: id, per_page: pageSize });
+      return runJobs.map((job) => ({ ...job, ...(suite !== undefined && { check_suite: { id: suite } }) }));
     });
-    return parsed(z.array(runSchema), (await Promise.all(jobs)).flat());
+    return parseResponse(z.array(runSchema), (await Promise.all(jobs)).flat());
   }
 
-  #workflowRuns(where: Where, ref: string) {
-    const asked = { ...where, head_sha: ref, per_page: pageSize };
-    return this.#octokit.paginate(this.#octokit.rest.actions.listWorkflowRunsForRepo, asked);
+  #fetchWorkflowRuns(repoParams: RepoParams, ref: string) {
+    const params = { ...repoParams, head_sha: ref, per_page: pageSize };
+    return this.#octokit.paginate(this.#octokit.rest.actions.listWorkflowRunsForRepo, params);
   }
 
   /**
-   * If a workflow has run several times for a commit, GitHub lists the checks of all these runs. As on its website, only
-   * the latest run counts.
+   * Keeps only the checks of each workflow's latest run, as GitHub's website does. The API lists the checks of all runs
+   * for a commit.
    */
-  async #latest(where: Where, ref: string, runs: readonly Run[]): Promise<readonly Run[]> {
+  async #keepLatestRuns(repoParams: RepoParams, ref: string, runs: readonly Run[]): Promise<readonly Run[]> {
     const nameOf = ({ name, app }: Run): string => `${app?.slug} ${name}`;
     const groups = [...Map.groupBy(runs, nameOf).values()];
-    if (groups.every((same) => new Set(same.map(suiteOf)).size === 1)) return runs;
-    const workflowRuns = await this.#unlessForbidden('jobs', where, () => this.#workflowRuns(where, ref));
+    if (groups.every((group) => new Set(group.map(suiteIdOf)).size === 1)) return runs;
+    const workflowRuns = await this.#nullIfForbidden('jobs', repoParams, () =>
+      this.#fetchWorkflowRuns(repoParams, ref),
+    );
     const workflows = new Map(workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]));
-    const repeated = Map.groupBy(runs, (run) => `${workflows.get(suiteOf(run))} ${nameOf(run)}`);
-    return [...repeated.values()].flatMap((same) => {
-      const last = same.reduce((a, b) => (startOf(b) > startOf(a) ? b : a));
-      return same.filter((run) => suiteOf(run) === suiteOf(last));
+    const runsByWorkflow = Map.groupBy(runs, (run) => `${workflows.get(suiteIdOf(run))} ${nameOf(run)}`);
+    return [...runsByWorkflow.values()].flatMap((group) => {
+      const latestRun = group.reduce((a, b) => (startTimeOf(b) > startTimeOf(a) ? b : a));
+      return group.filter((run) => suiteIdOf(run) === suiteIdOf(latestRun));
     });
   }
 
-  #jobOf(where: Where, id: number | null): Promise<z.infer<typeof jobSchema> | null> {
+  #fetchJob(repoParams: RepoParams, id: number | null): Promise<z.infer<typeof jobSchema> | null> {
     if (id === null) return Promise.resolve(null);
-    const asked = this.#octokit.rest.actions.getJobForWorkflowRun({ ...where, job_id: id });
-    return unlessHidden(asked.then(({ data }) => parsed(jobSchema, data)));
+    const request = this.#octokit.rest.actions.getJobForWorkflowRun({ ...repoParams, job_id: id });
+    return nullIfInaccessible(request.then(({ data }) => parseResponse(jobSchema, data)));
   }
 
-  async #failureOf(where: Where, { job: id }: PullCheck): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
-    const job = await this.#jobOf(where, id);
+  async #fetchFailureDetails(
+    repoParams: RepoParams,
+    { job: id }: PullCheck,
+  ): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
+    const job = await this.#fetchJob(repoParams, id);
     if (id === null || job === null) return { step: null, log: null };
     if (job.steps?.length === 0) return { step: null, log: null, hasNoSteps: true };
     const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
-    const asked = this.#octokit.rest.actions.downloadJobLogsForWorkflowRun({ ...where, job_id: id });
-    // An old log has expired.
-    const log = await unlessHidden(asked.then(({ data }) => logOfStep(String(data), step)));
+    const request = this.#octokit.rest.actions.downloadJobLogsForWorkflowRun({ ...repoParams, job_id: id });
+    // The log may have expired.
+    const log = await nullIfInaccessible(request.then(({ data }) => extractStepLog(String(data), step)));
     return { step: step?.name ?? null, log };
   }
 
-  async #annotationsOf(where: Where, { run }: PullCheck): Promise<readonly string[]> {
+  async #fetchAnnotations(repoParams: RepoParams, { run }: PullCheck): Promise<readonly string[]> {
     if (run === null) return [];
-    const asked = this.#octokit.rest.checks.listAnnotations({ ...where, check_run_id: run, per_page: mostAnnotations });
-    const found = await unlessHidden(asked.then(({ data }) => parsed(z.array(annotationSchema), data)));
-    return (found ?? []).map(({ path, start_line, message }) => printable(`${path}:${start_line}: ${message ?? ''}`));
+    const request = this.#octokit.rest.checks.listAnnotations({
+      ...repoParams,
+      check_run_id: run,
+      per_page: maxAnnotations,
+    });
+    const annotations = await nullIfInaccessible(
+      request.then(({ data }) => parseResponse(z.array(annotationSchema), data)),
+    );
+    return (annotations ?? []).map(({ path, start_line, message }) =>
+      stripControlCharacters(`${path}:${start_line}: ${message ?? ''}`),
+    );
   }
 }
 
-const suiteOf = ({ check_suite }: Run): number | undefined => check_suite?.id;
-/** A run that has not started yet is the latest. */
-const startOf = ({ started_at }: Run): number =>
+const suiteIdOf = ({ check_suite }: Run): number | undefined => check_suite?.id;
+/** Returns the start time for sorting. A run that has not started yet counts as the latest. */
+const startTimeOf = ({ started_at }: Run): number =>
   started_at == null ? Number.POSITIVE_INFINITY : Date.parse(started_at);

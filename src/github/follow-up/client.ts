@@ -3,34 +3,37 @@ import { z } from 'zod';
 import { clip } from '../../base/lines.ts';
 import { commitIdSchema, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { type PullFacts, watchKeyOf } from '../../protocol/watch.ts';
-import { parsed, unlessHidden } from '../api/answers.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { nullIfInaccessible, parseResponse } from '../api/answers.ts';
 import type { MergeRules } from '../api/branch-rules.ts';
-import { type RepositoryName, stateOf } from '../api/github.ts';
+import { pullStateOf, type RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
 import type { Quota } from '../api/quota.ts';
-import { threadAnsweredIn } from '../text/replies.ts';
+import { parseAnsweredThread } from '../text/replies.ts';
 import { AutoMerge } from './auto-merge.ts';
 import { CheckClient } from './checks.ts';
-import { missingOwners } from './code-owners.ts';
-import { type QueueState, queueStateIn, removalOf } from './merge-queue.ts';
-import type { LineComment, OpenPull, PullCheck, PullReview, ReviewDecision, Wait } from './open-pull.ts';
+import { fetchMissingCodeOwners } from './code-owners.ts';
+import { fetchQueueRemoval, type QueueState, queueStateFromEvents } from './merge-queue.ts';
+import type { LineComment, MergeBlocker, OpenPull, PullCheck, PullReview, ReviewDecision } from './open-pull.ts';
 import { type PullFingerprint, readOverview } from './overview.ts';
-import type { Answers, PullAction, Question } from './plan/state.ts';
-import { readConversations } from './resolved-threads.ts';
+import type { PullAction, PullQuery, PullQueryResults } from './plan/state.ts';
+import { fetchReviewThreadStatus } from './resolved-threads.ts';
 
 const pageSize = 100;
 
 const timeSchema = z.iso.datetime({ offset: true }).transform((text) => wallMs(Date.parse(text)));
 const userSchema = z.object({ login: z.string(), type: z.string().optional() }).nullish();
 
-/** Bots are told from people by the end of their names, which `Copilot` lacks in its comments on lines. */
-function nameOf(user: z.infer<typeof userSchema>): string {
+/**
+ * Returns a user's login, with `[bot]` appended for bots. Bots are recognized by that suffix, but `Copilot` lacks it in
+ * inline comments.
+ */
+function loginOf(user: z.infer<typeof userSchema>): string {
   const { login = 'ghost', type } = user ?? {};
   return type === 'Bot' && !login.endsWith('[bot]') ? `${login}[bot]` : login;
 }
 
-/** Null if it was deleted. */
+/** Null if the repository was deleted. */
 const repositorySchema = z
   .object({
     id: z.int(),
@@ -69,11 +72,11 @@ function forkOf({ head, base }: z.infer<typeof pullSchema>): OpenPull['fork'] {
   return { owner: repo.owner.login, name: repo.name, branch: head.ref, pushedAt: repo.pushed_at ?? wallMs(0) };
 }
 
-/** Why nobody here can push to the branch of an open pull request. Null if that is possible. */
-function obstacleIn(pull: z.infer<typeof pullSchema>): string | null {
-  const { number, head, maintainer_can_modify: mayPush } = pull;
+/** Returns why the mesh cannot push to an open pull request's branch, or null if it can. */
+function findPushObstacle(pull: z.infer<typeof pullSchema>): string | null {
+  const { number, head, maintainer_can_modify: maintainerCanPush } = pull;
   if (head.repo == null) return `the fork of #${number} was deleted`;
-  if (forkOf(pull) === null || mayPush === true) return null;
+  if (forkOf(pull) === null || maintainerCanPush === true) return null;
   return `#${number} comes from a fork, and its author does not let maintainers push to it`;
 }
 
@@ -98,27 +101,27 @@ const commentSchema = z
     return {
       id,
       thread: in_reply_to_id ?? id,
-      by: nameOf(user),
+      by: loginOf(user),
       body,
       at: created_at,
       editedAt: updated_at,
       path,
-      place: placeOf(comment),
+      place: describePosition(comment),
       hunk: diff_hunk,
     };
   });
 
-interface Place {
+interface CommentPosition {
   readonly line?: number | null | undefined;
-  /** Null if it is about a single line. */
+  /** Null for a single-line comment. */
   readonly start_line?: number | null | undefined;
-  /** `LEFT`: the numbers are those of the file before the change. */
+  /** `LEFT` means that the line numbers refer to the file before the change. */
   readonly side?: string | null | undefined;
   readonly start_side?: string | null | undefined;
   readonly subject_type?: string | null | undefined;
 }
 
-function placeOf({ line, start_line: start, side, start_side, subject_type }: Place): string {
+function describePosition({ line, start_line: start, side, start_side, subject_type }: CommentPosition): string {
   if (subject_type === 'file') return 'the whole file';
   if (line == null) return 'lines that have changed since';
   const isRange = start != null && start !== line && (start_side ?? side) === side;
@@ -126,105 +129,124 @@ function placeOf({ line, start_line: start, side, start_side, subject_type }: Pl
   return side === 'LEFT' ? `${lines} before the change` : lines;
 }
 
-/** The last decision of each reviewer counts. */
-function decisionIn(reviews: readonly z.infer<typeof verdictSchema>[]): ReviewDecision {
-  const decided = reviews.filter(
+/** Returns the overall review decision, based on each reviewer's latest decision. */
+function reviewDecisionOf(reviews: readonly z.infer<typeof reviewStateSchema>[]): ReviewDecision {
+  const decisiveReviews = reviews.filter(
     ({ state }) => state === 'APPROVED' || state === 'CHANGES_REQUESTED' || state === 'DISMISSED',
   );
-  const last = [...new Map(decided.map(({ user, state }) => [nameOf(user), state])).values()];
-  if (last.includes('CHANGES_REQUESTED')) return 'changes-requested';
-  return last.includes('APPROVED') ? 'approved' : null;
+  const latestStates = [...new Map(decisiveReviews.map(({ user, state }) => [loginOf(user), state])).values()];
+  if (latestStates.includes('CHANGES_REQUESTED')) return 'changes-requested';
+  return latestStates.includes('APPROVED') ? 'approved' : null;
 }
 
-/** GitHub lets nobody request changes on their own pull request, so with a personal token the owner only comments. */
-const asking = new Set(['CHANGES_REQUESTED', 'COMMENTED']);
+/**
+ * Review states that can request work. `COMMENTED` is included because GitHub does not let users request changes on
+ * their own pull request. With a personal token, the owner can only comment.
+ */
+const actionableStates = new Set(['CHANGES_REQUESTED', 'COMMENTED']);
 
-/** The reviews that ask for something, unless the same reviewer approved later. `reviews` is sorted, oldest first. */
-const askingIn = <T extends z.input<typeof verdictSchema>>(reviews: readonly T[]): readonly T[] =>
+/**
+ * Returns the reviews that request work, unless the same reviewer approved later. `reviews` must be sorted oldest
+ * first.
+ */
+const actionableReviews = <T extends z.input<typeof reviewStateSchema>>(reviews: readonly T[]): readonly T[] =>
   reviews.filter(({ user, state }, index) => {
-    const later = reviews.slice(index + 1);
-    return asking.has(state) && !later.some((one) => one.state === 'APPROVED' && one.user?.login === user?.login);
+    const laterReviews = reviews.slice(index + 1);
+    return (
+      actionableStates.has(state) &&
+      !laterReviews.some((review) => review.state === 'APPROVED' && review.user?.login === user?.login)
+    );
   });
 
-const verdictSchema = z.object({ user: userSchema, state: z.string() });
+const reviewStateSchema = z.object({ user: userSchema, state: z.string() });
 
 const reviewSchema = z
   .object({ id: z.int(), user: userSchema, body: z.string(), submitted_at: timeSchema.optional() })
   .transform(
-    ({ id, user, body, submitted_at: at }): PullReview => ({ id, by: nameOf(user), body, at: at ?? wallMs(0) }),
+    ({ id, user, body, submitted_at: at }): PullReview => ({ id, by: loginOf(user), body, at: at ?? wallMs(0) }),
   );
 
-/** A reply that GitHub refused in its thread is in the conversation. This puts it where it belongs. */
-function asReply({ user, body, created_at }: Comment, onLines: readonly LineComment[]): readonly LineComment[] {
-  const [thread, at] = [threadAnsweredIn(body ?? ''), wallMs(Date.parse(created_at))];
-  const before = onLines.findLast((one) => one.thread === thread && one.at <= at);
-  // Threads are sorted by id, and the ids in a conversation are from another sequence.
-  return before ? [{ ...before, id: before.id + 0.5, by: nameOf(user), body: body ?? '', at, editedAt: at }] : [];
+/**
+ * Maps a conversation comment back into its review thread. If GitHub rejects a reply in a thread, the mesh posts it in
+ * the conversation instead.
+ */
+function toThreadReply(
+  { user, body, created_at }: Comment,
+  lineComments: readonly LineComment[],
+): readonly LineComment[] {
+  const [thread, at] = [parseAnsweredThread(body ?? ''), wallMs(Date.parse(created_at))];
+  const previous = lineComments.findLast((comment) => comment.thread === thread && comment.at <= at);
+  // Use a fractional id to keep the thread's order: threads are sorted by id, and conversation comments have ids from
+  // another sequence.
+  return previous
+    ? [{ ...previous, id: previous.id + 0.5, by: loginOf(user), body: body ?? '', at, editedAt: at }]
+    : [];
 }
 
 /** A pull request that was merged or closed. */
 export interface EndedPull {
-  readonly end: Pick<PullFacts, 'state' | 'endedAt' | 'endedBy'>;
+  readonly end: Pick<PullRequestStatus, 'state' | 'endedAt' | 'endedBy'>;
 }
 
 export const isEndedPull = (pull: OpenPull | EndedPull): pull is EndedPull => 'end' in pull;
 
-/** What all PCs are told of a pull request. `waits`: what it needs of people. */
-export function factsOf(
+/** Builds the pull request state that is broadcast to all PCs. `waits` lists the actions that users must take. */
+export function toPullView(
   repository: RepositoryName,
   number: number,
   pull: OpenPull | EndedPull,
-  waits: readonly Wait[],
+  waits: readonly MergeBlocker[],
   at: WallMs,
-): PullFacts {
+): PullRequestStatus {
   const common = { repository: watchKeyOf(repository), number, at, isStopped: false };
   if (isEndedPull(pull)) return { ...common, ...pull.end, checks: null, review: null };
   const { checks, decision: review, head } = pull;
-  const waitsFor = waits.length > 0 && { waitsFor: waitsText(waits) };
-  return { ...common, state: 'open', checks: resultOf(checks), review, head, ...waitsFor };
+  const waitsFor = waits.length > 0 && { waitsFor: formatWaits(waits) };
+  return { ...common, state: 'open', checks: summarizeChecks(checks), review, head, ...waitsFor };
 }
 
-/** Older peers keep unknown fields only if they are short. */
-function waitsText(waits: readonly Wait[]): string {
+/** Joins and truncates the waits. Older peers preserve unknown fields only if they are short. */
+function formatWaits(waits: readonly MergeBlocker[]): string {
   const text = waits.map(({ on }) => on).join(', ');
   return clip(text, Buffer.byteLength(text) > Limits.waitsFor ? Limits.waitsFor / 3 : Limits.waitsFor);
 }
 
-function resultOf(checks: readonly PullCheck[]): PullFacts['checks'] {
-  const has = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
+function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
+  const hasState = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
   if (checks.length === 0) return null;
-  if (has('running')) return 'running';
-  if (has('failed') || has('stopped')) return 'failed';
-  return has('waiting') ? 'running' : 'passed';
+  if (hasState('running')) return 'running';
+  if (hasState('failed') || hasState('stopped')) return 'failed';
+  return hasState('waiting') ? 'running' : 'passed';
 }
 
-/** Reads the pull requests that the mesh has opened. All methods throw ForgeError. */
+/** Reads and updates the pull requests that the mesh follows. All methods throw ForgeError. */
 export class PullClient {
   readonly #octokit: Octokit;
   readonly checks: CheckClient;
   readonly autoMerge: AutoMerge;
-  readonly #mayQuery: () => boolean;
+  readonly #hasGraphqlQuota: () => boolean;
 
-  /** `graphql` is the quota of the login for queries. */
+  /** `graphql` is the login's GraphQL quota. */
   constructor(octokit: Octokit, now: () => number, graphql?: Quota) {
     this.#octokit = octokit;
     this.checks = new CheckClient(octokit, now);
     this.autoMerge = new AutoMerge(octokit);
-    this.#mayQuery = () => graphql === undefined || graphql.isFree(now());
+    this.#hasGraphqlQuota = () => graphql === undefined || graphql.canPoll(now());
   }
 
-  /** Empty while the rest of the quota for queries is reserved for the person. */
+  /** Returns an empty map while the remaining GraphQL quota is reserved for the user. */
   async overview(
     repository: RepositoryName,
     numbers: readonly number[],
-    isMerging = false,
+    isAutoMergeEnabled = false,
   ): Promise<ReadonlyMap<number, PullFingerprint> | null> {
-    return this.#mayQuery() ? readOverview(this.#octokit, repository, numbers, isMerging) : new Map();
+    return this.#hasGraphqlQuota() ? readOverview(this.#octokit, repository, numbers, isAutoMergeEnabled) : new Map();
   }
 
   /**
-   * Reads the pull request; returns only its end if it is no longer open. `isRequest` says which comments in its
-   * conversation ask the mesh for something. So do those that were written on its issue while the agent was at work.
+   * Reads a pull request. Returns only its final state if it is no longer open. `isRequest` selects the comments that
+   * ask the mesh for work. It is applied to the conversation, and to comments posted on the issue while the agent was
+   * working.
    */
   async read(
     { owner, name }: OpenPull['repository'],
@@ -233,89 +255,103 @@ export class PullClient {
     issue: { readonly number: number; readonly askedAt: WallMs } | null = null,
   ): Promise<OpenPull | EndedPull> {
     const { pulls } = this.#octokit.rest;
-    const where = { owner, repo: name, pull_number: number };
-    const about = { ...where, per_page: pageSize };
-    const pull = parsed(pullSchema, (await pulls.get(where)).data);
-    const state = stateOf(pull);
+    const params = { owner, repo: name, pull_number: number };
+    const listParams = { ...params, per_page: pageSize };
+    const pull = parseResponse(pullSchema, (await pulls.get(params)).data);
+    const state = pullStateOf(pull);
     if (state !== 'open')
       return { end: { state, endedAt: pull.closed_at ?? undefined, endedBy: pull.merged_by?.login } };
     const { head, base } = pull;
     const fork = forkOf(pull);
-    const reviews = parsed(z.array(verdictSchema.loose()), await this.#octokit.paginate(pulls.listReviews, about));
+    const reviews = parseResponse(
+      z.array(reviewStateSchema.loose()),
+      await this.#octokit.paginate(pulls.listReviews, listParams),
+    );
     const issues = new IssueClient(this.#octokit, { owner, name });
     const openedAt = pull.created_at ?? 0;
-    const during = (issue === null ? [] : await issues.comments(issue.number)).filter(({ created_at }) => {
+    const commentsDuringWork = (issue === null ? [] : await issues.comments(issue.number)).filter(({ created_at }) => {
       const at = Date.parse(created_at);
       return at > (issue?.askedAt ?? 0) && at <= openedAt;
     });
-    const requestsIn = (comments: readonly Comment[]): readonly PullReview[] =>
+    const toRequests = (comments: readonly Comment[]): readonly PullReview[] =>
       comments.flatMap(({ id, user, body, created_at }) => {
         if (body == null || !isRequest(body)) return [];
-        return [{ id, by: nameOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
+        return [{ id, by: loginOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
       });
     const conversation = await issues.comments(number);
-    const onLines = parsed(z.array(commentSchema), await this.#octokit.paginate(pulls.listReviewComments, about));
+    const lineComments = parseResponse(
+      z.array(commentSchema),
+      await this.#octokit.paginate(pulls.listReviewComments, listParams),
+    );
     const requests = [
-      ...requestsIn(during).map((one) => ({ ...one, ...(issue !== null && { issue: issue.number }) })),
-      ...requestsIn(conversation),
+      ...toRequests(commentsDuringWork).map((request) => ({
+        ...request,
+        ...(issue !== null && { issue: issue.number }),
+      })),
+      ...toRequests(conversation),
     ];
     return {
       repository: { owner, name },
       number,
       title: pull.title,
       url: pull.html_url,
-      author: nameOf(pull.user),
+      author: loginOf(pull.user),
       nodeId: pull.node_id,
       isDraft: pull.draft === true,
       isAutoMerging: pull.auto_merge != null,
-      // Without its fork, the repository may have another branch of that name.
+      // Use the pull ref if the fork was deleted: the base repository may have an unrelated branch of the same name.
       branch: fork === null && head.repo !== null ? head.ref : `pull/${number}/head`,
       fork,
-      obstacle: obstacleIn(pull),
+      obstacle: findPushObstacle(pull),
       head: head.sha,
       base: base.ref,
       isMergeable: pull.mergeable,
       isBehind: pull.mergeable_state === 'behind',
-      askedReviewers: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
-      askedTeams: pull.requested_teams?.map(({ slug }) => slug) ?? [],
+      pendingReviewerCount: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
+      pendingTeams: pull.requested_teams?.map(({ slug }) => slug) ?? [],
       isEmpty: pull.changed_files === 0,
-      comments: [...onLines, ...conversation.flatMap((comment) => asReply(comment, onLines))],
-      reviews: [...parsed(z.array(reviewSchema), askingIn(reviews)), ...requests],
-      decision: decisionIn(reviews),
-      checks: await this.checks.of({ owner, repo: name }, head.sha),
+      comments: [...lineComments, ...conversation.flatMap((comment) => toThreadReply(comment, lineComments))],
+      reviews: [...parseResponse(z.array(reviewSchema), actionableReviews(reviews)), ...requests],
+      decision: reviewDecisionOf(reviews),
+      checks: await this.checks.listForCommit({ owner, repo: name }, head.sha),
     };
   }
 
   async queueStateOf({ repository, number }: OpenPull): Promise<QueueState> {
-    return queueStateIn(await new IssueClient(this.#octokit, repository).events(number));
+    return queueStateFromEvents(await new IssueClient(this.#octokit, repository).events(number));
   }
 
-  async answer(pull: OpenPull, { topic, checks }: Question): Promise<Answers[keyof Answers]> {
-    const where = { owner: pull.repository.owner, repo: pull.repository.name };
+  async runQuery(pull: OpenPull, { topic, checks }: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]> {
+    const params = { owner: pull.repository.owner, repo: pull.repository.name };
     switch (topic) {
       case 'owners':
-        return missingOwners(this.#octokit, pull);
+        return fetchMissingCodeOwners(this.#octokit, pull);
       case 'conversations':
-        return unlessHidden(readConversations(this.#octokit, pull.repository, pull.number));
+        return nullIfInaccessible(fetchReviewThreadStatus(this.#octokit, pull.repository, pull.number));
       case 'baseChecks':
-        return this.checks.ofBranch(where, pull.base);
+        return this.checks.listForBranch(params, pull.base);
       case 'failures':
-        return this.checks.failures(where, checks);
+        return this.checks.fetchFailures(params, checks);
       case 'removal': {
-        const removal = await removalOf(this.#octokit, pull);
-        return removal && { ...removal, checks: removal.commit ? await this.checks.of(where, removal.commit) : [] };
+        const removal = await fetchQueueRemoval(this.#octokit, pull);
+        return (
+          removal && {
+            ...removal,
+            checks: removal.commit ? await this.checks.listForCommit(params, removal.commit) : [],
+          }
+        );
       }
     }
   }
 
-  /** Returns whether the pull request or its checks have changed. */
-  async write(
+  /** Performs an action on GitHub. Returns whether the pull request or its checks changed. */
+  async performAction(
     pull: OpenPull,
     action: Exclude<PullAction, { type: 'submit' | 'cancel' | 'warn' }>,
     rules: MergeRules,
   ): Promise<boolean> {
     const { repository, number } = pull;
-    const where = { owner: repository.owner, repo: repository.name };
+    const params = { owner: repository.owner, repo: repository.name };
     switch (action.type) {
       case 'say': {
         const marker = `<!-- issue-mesh: ${action.id} -->`;
@@ -324,30 +360,36 @@ export class PullClient {
         return false;
       }
       case 'rerun':
-        return this.checks.repeat(where, action.checks);
+        return this.checks.rerunFailed(params, action.checks);
       case 'retitle':
-        await this.#octokit.rest.pulls.update({ ...where, pull_number: number, title: action.title });
+        await this.#octokit.rest.pulls.update({ ...params, pull_number: number, title: action.title });
         return true;
       case 'auto-merge':
         return this.autoMerge.enable(pull, action.isRepaired, rules.checks);
       case 'update-branch':
-        await this.autoMerge.update(pull);
+        await this.autoMerge.updateBranch(pull);
         return true;
     }
   }
 
-  /** Why the mesh cannot do what somebody has asked for on the pull request at this time. Null if it can. */
-  async obstacleTo({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<string | null> {
+  /**
+   * Returns why the mesh cannot handle a command that was given on the pull request at time `at`, or null if it can.
+   */
+  async findCommandObstacle(
+    { owner, name }: OpenPull['repository'],
+    number: number,
+    at: WallMs,
+  ): Promise<string | null> {
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo: name, pull_number: number });
-    const pull = parsed(pullSchema, data);
-    const state = stateOf(pull);
+    const pull = parseResponse(pullSchema, data);
+    const state = pullStateOf(pull);
     if (state !== 'open')
       return (pull.closed_at ?? at) < at ? `#${number} was ${state} before: ask for more on an issue` : null;
-    return obstacleIn(pull);
+    return findPushObstacle(pull);
   }
 
   async wasOpen({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<boolean> {
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo: name, pull_number: number });
-    return (parsed(pullSchema, data).closed_at ?? Number.POSITIVE_INFINITY) > at;
+    return (parseResponse(pullSchema, data).closed_at ?? Number.POSITIVE_INFINITY) > at;
   }
 }

@@ -1,10 +1,10 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { unlessHidden } from '../api/answers.ts';
-import { askGraphql } from '../api/graphql.ts';
+import { nullIfInaccessible } from '../api/answers.ts';
+import { runGraphql } from '../api/graphql.ts';
 import type { OpenPull } from './open-pull.ts';
 
-/** Every field of a team needs the right to read the organization, so the names of teams come from the REST API. */
+/** Team names come from the REST API, because any team field in GraphQL needs permission to read the organization. */
 const query = `query Reviewers($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
     pullRequest(number: $number) {
@@ -20,7 +20,7 @@ const requestSchema = z.object({
   requestedReviewer: z.object({ login: z.string().optional() }).nullable(),
 });
 
-const reviewers = {
+const reviewersQuery = {
   query,
   schema: z
     .object({
@@ -37,12 +37,16 @@ const reviewers = {
   isPartial: true,
 };
 
-/** The code owners whose review is required and missing, such as `@acme/web`. @throws ForgeError */
-export async function missingOwners(octokit: Octokit, pull: OpenPull): Promise<readonly string[]> {
-  const { repository, number, askedTeams = [] } = pull;
-  const found = await unlessHidden(askGraphql(octokit, repository, reviewers, { number }));
-  const requests = found?.reviewDecision === 'REVIEW_REQUIRED' ? (found.reviewRequests?.nodes ?? []) : [];
-  const teams = askedTeams.length === 0 ? ['a team'] : askedTeams.map((slug) => `@${repository.owner}/${slug}`);
+/**
+ * Returns the code owners whose required review is still missing, such as `@acme/web`.
+ *
+ * @throws ForgeError
+ */
+export async function fetchMissingCodeOwners(octokit: Octokit, pull: OpenPull): Promise<readonly string[]> {
+  const { repository, number, pendingTeams = [] } = pull;
+  const result = await nullIfInaccessible(runGraphql(octokit, repository, reviewersQuery, { number }));
+  const requests = result?.reviewDecision === 'REVIEW_REQUIRED' ? (result.reviewRequests?.nodes ?? []) : [];
+  const teams = pendingTeams.length === 0 ? ['a team'] : pendingTeams.map((slug) => `@${repository.owner}/${slug}`);
   const names = requests.flatMap((request) => {
     if (request?.asCodeOwner !== true) return [];
     const login = request.requestedReviewer?.login;

@@ -2,240 +2,270 @@ import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import type { PullFacts } from '../../protocol/watch.ts';
+import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { factsOf, isEndedPull, type PullClient } from './client.ts';
-import { type LineComment, type OpenPull, placeOf } from './open-pull.ts';
+import { isEndedPull, type PullClient, toPullView } from './client.ts';
+import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
 import { digestOf, type PullFingerprint } from './overview.ts';
-import { carryOut } from './plan/loop.ts';
+import { runPlan } from './plan/loop.ts';
 import { isNextToMerge } from './plan/plan.ts';
-import { type ActionResult, noMemory, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
-import { waitsOf } from './plan/waits.ts';
-import { type FollowedRepository, type FollowUpTask, type OwnPull, type PullMesh, topicOf } from './pull-mesh.ts';
+import { type ActionResult, emptyPullCache, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
+import { findMergeBlockers } from './plan/waits.ts';
+import {
+  controlIssueOf,
+  type FollowedRepository,
+  type FollowUpTask,
+  type PullMesh,
+  type TrackedPull,
+} from './pull-mesh.ts';
 
-export interface FollowerParts {
+export interface FollowerDeps {
   readonly client: PullClient;
   readonly mesh: PullMesh;
   readonly now: () => WallMs;
-  readonly mayAsk: (login: string) => Promise<boolean>;
-  /** Whether a comment in a conversation asks for a change. */
+  readonly canRequestWork: (login: string) => Promise<boolean>;
+  /** Whether a conversation comment requests a change. */
   readonly isRequest: (body: string) => boolean;
   /**
-   * Whether a comment in a review is only an order such as `/peer stop`, and not a task for an agent. If its author may
-   * give one, it then applies to this issue or pull request. As a reply, `/peer` asks for what the others have said.
+   * Whether a review comment is only a command, such as `/peer stop`, rather than work for an agent. Also applies the
+   * command to `issue` if its author is authorized. In a reply, `/peer` is a request to address the thread's other
+   * comments.
    */
-  readonly isOrder: (
+  readonly handleCommand: (
     issue: number,
     comment: Pick<LineComment, 'by' | 'body' | 'at'>,
     isReply: boolean,
   ) => Promise<boolean>;
-  /** Somebody else's pull requests that people have asked the mesh to look after. */
-  readonly adopted: (repository: RepositoryName) => readonly OwnPull[];
-  /** Whether a person has stopped the work on the issue since. */
-  readonly isStopped: (issue: NonNullable<OwnPull['issue']>) => boolean;
-  /** When a person last continued the issue's work after a stop. */
+  /** Returns other users' pull requests that the mesh was asked to follow. */
+  readonly adopted: (repository: RepositoryName) => readonly TrackedPull[];
+  /** Whether a user has stopped the work on the issue since `askedAt`. */
+  readonly isStopped: (issue: NonNullable<TrackedPull['issue']>) => boolean;
+  /** Returns when a user last resumed the work on the issue after a stop. */
   readonly continuedAt: (issue: number) => WallMs | null;
 }
 
-/** How often to read a closed pull request again, because somebody may reopen it. */
-const lookAgainMs = 5 * 60_000;
-/** How often to repeat an unchanged state, for peers that have started since. */
-const tellAgainMs = 5 * 60_000;
+/** How often to reread a closed pull request, which may be reopened. */
+const recheckIntervalMs = 5 * 60_000;
+/** How often to rebroadcast an unchanged state, for peers that have started since. */
+const rebroadcastIntervalMs = 5 * 60_000;
 
-/** One pull request, as this poller knows it. */
-interface Followed {
+/** This poller's state for one pull request. */
+interface PullPollState {
   memory: PullCache;
   readAt: number;
-  /** What the mesh was last told, and when. */
-  told: { readonly facts: PullFacts; readonly at: number } | null;
-  /** Why it could not be looked after at the last poll. */
+  /** The state that was last broadcast to the mesh, and when. */
+  told: { readonly facts: PullRequestStatus; readonly at: number } | null;
+  /** The error of the last poll, if any. */
   problem: string | null;
-  isNext: boolean;
+  isNextInLine: boolean;
 }
 
-/** Looks after the open pull requests of one repository: it reads, and does what `plan` decides. */
+/** Follows the open pull requests of one repository: polls them and performs the actions that `plan` returns. */
 export class Follower {
-  readonly #parts: FollowerParts;
-  /** By number. */
-  #followed = new Map<number, Followed>();
-  /** Since when GitHub gives no overview. */
-  #failingSince: number | null = null;
-  /** Why the repository's pull requests are not merged automatically, although a person wants that. */
+  readonly #deps: FollowerDeps;
+  /** Keyed by pull request number. */
+  #pollStates = new Map<number, PullPollState>();
+  /** When the overview query started to fail. Null while it succeeds. */
+  #overviewFailingSince: number | null = null;
+  /** Why auto-merge is unavailable in the repository although the user enabled it. */
   mergeProblem: string | null = null;
 
-  constructor(parts: FollowerParts) {
-    this.#parts = parts;
+  constructor(deps: FollowerDeps) {
+    this.#deps = deps;
   }
 
-  /** A problem with one pull request does not stop the others. @throws ForgeError if GitHub does not answer. */
-  async look(repository: FollowedRepository): Promise<void> {
-    const { client, mesh, adopted, now } = this.#parts;
-    const isMerging = repository.autoMerge === true;
-    const problem = isMerging ? await client.autoMerge.problemIn(repository) : null;
+  /**
+   * Polls all pull requests once. An error in one pull request does not stop the others.
+   *
+   * @throws ForgeError if GitHub is unreachable or rate-limits us.
+   */
+  async poll(repository: FollowedRepository): Promise<void> {
+    const { client, mesh, adopted, now } = this.#deps;
+    const isAutoMergeEnabled = repository.autoMerge === true;
+    const problem = isAutoMergeEnabled ? await client.autoMerge.findProblem(repository) : null;
     if (problem !== null && problem !== this.mergeProblem) mesh.warnOfMerging(repository, problem);
     this.mergeProblem = problem;
-    const pulls = [...mesh.ownPulls(repository), ...adopted(repository)].map((own) => {
-      const fresh = { memory: noMemory, readAt: 0, told: null, problem: null, isNext: false };
-      return { own, followed: this.#followed.get(own.number) ?? fresh };
+    const pulls = [...mesh.ownPulls(repository), ...adopted(repository)].map((tracked) => {
+      const initialState = { memory: emptyPullCache, readAt: 0, told: null, problem: null, isNextInLine: false };
+      return { tracked, pollState: this.#pollStates.get(tracked.number) ?? initialState };
     });
-    this.#followed = new Map(pulls.map(({ own, followed }) => [own.number, followed]));
-    const unmerged = pulls.flatMap(({ own, followed }) =>
-      lastFacts(own, followed)?.state === 'merged' ? [] : own.number,
+    this.#pollStates = new Map(pulls.map(({ tracked, pollState }) => [tracked.number, pollState]));
+    const unmerged = pulls.flatMap(({ tracked, pollState }) =>
+      latestViewOf(tracked, pollState)?.state === 'merged' ? [] : tracked.number,
     );
-    const rows = await client.overview(repository, unmerged, isMerging);
-    this.#failingSince = rows === null ? (this.#failingSince ?? now()) : null;
-    // One failed query must not cause a thousand reads.
-    const skipsResting = this.#failingSince !== null && now() - this.#failingSince < lookAgainMs;
-    const news: PullFacts[] = [];
+    const fingerprints = await client.overview(repository, unmerged, isAutoMergeEnabled);
+    this.#overviewFailingSince = fingerprints === null ? (this.#overviewFailingSince ?? now()) : null;
+    // While the overview fails, skip idle pull requests for a while. Otherwise one failed query would cause thousands
+    // of reads.
+    const skipsIdle = this.#overviewFailingSince !== null && now() - this.#overviewFailingSince < recheckIntervalMs;
+    const updates: PullRequestStatus[] = [];
     try {
-      for (const { own, followed } of pulls) {
-        if (skipsResting && lastFacts(own, followed)?.digest !== undefined) continue;
-        const facts = await this.#lookAt(repository, own, followed, rows?.get(own.number)).catch((error: unknown) =>
-          this.#report(repository, own, followed, error),
+      for (const { tracked, pollState } of pulls) {
+        if (skipsIdle && latestViewOf(tracked, pollState)?.digest !== undefined) continue;
+        const view = await this.#pollPull(repository, tracked, pollState, fingerprints?.get(tracked.number)).catch(
+          (error: unknown) => this.#handleError(repository, tracked, pollState, error),
         );
-        if (facts !== null && this.#isNews(followed, facts)) news.push(facts);
+        if (view !== null && this.#shouldBroadcast(pollState, view)) updates.push(view);
       }
     } finally {
-      if (news.length > 0) await mesh.tellPulls(news);
+      if (updates.length > 0) await mesh.broadcastPulls(updates);
     }
   }
 
-  #report(repository: RepositoryName, { number }: OwnPull, followed: Followed, error: unknown): null {
+  #handleError(repository: RepositoryName, { number }: TrackedPull, pollState: PullPollState, error: unknown): null {
     if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
-    if (followed.problem !== messageOf(error)) this.#parts.mesh.warnOfPull(repository, number, messageOf(error));
-    followed.problem = messageOf(error);
+    if (pollState.problem !== messageOf(error)) this.#deps.mesh.warnOfPull(repository, number, messageOf(error));
+    pollState.problem = messageOf(error);
     return null;
   }
 
-  #isNews(followed: Followed, facts: PullFacts): boolean {
-    const { told } = followed;
-    const now = this.#parts.now();
-    followed.problem = null;
-    const isSame = told !== null && JSON.stringify({ ...told.facts, at: 0 }) === JSON.stringify({ ...facts, at: 0 });
-    if (isSame && now - told.at < tellAgainMs) return false;
-    followed.told = { facts, at: now };
+  #shouldBroadcast(pollState: PullPollState, view: PullRequestStatus): boolean {
+    const { told } = pollState;
+    const now = this.#deps.now();
+    pollState.problem = null;
+    const isUnchanged =
+      told !== null && JSON.stringify({ ...told.facts, at: 0 }) === JSON.stringify({ ...view, at: 0 });
+    if (isUnchanged && now - told.at < rebroadcastIntervalMs) return false;
+    pollState.told = { facts: view, at: now };
     return true;
   }
 
-  async #lookAt(
+  async #pollPull(
     repository: FollowedRepository,
-    own: OwnPull,
-    followed: Followed,
-    row?: PullFingerprint,
-  ): Promise<PullFacts> {
-    const { client, mesh, isRequest, isStopped, continuedAt, now } = this.#parts;
-    const prefix = pullKeyPrefix(repository, own.number);
+    tracked: TrackedPull,
+    pollState: PullPollState,
+    fingerprint?: PullFingerprint,
+  ): Promise<PullRequestStatus> {
+    const { client, mesh, isRequest, isStopped, continuedAt, now } = this.#deps;
+    const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = mesh.followUps(prefix);
-    const last = lastFacts(own, followed);
+    const lastView = latestViewOf(tracked, pollState);
     const digest = (): string | undefined => {
       const progress = tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort();
-      const orders = [isStopped(topicOf(own)), continuedAt(topicOf(own).number), own.askedAt];
-      return row && digestOf(own.number, row, [progress, orders, this.#mayMerge(repository, own)], now());
+      const commandState = [
+        isStopped(controlIssueOf(tracked)),
+        continuedAt(controlIssueOf(tracked).number),
+        tracked.askedAt,
+      ];
+      return (
+        fingerprint &&
+        digestOf(tracked.number, fingerprint, [progress, commandState, this.#canAutoMerge(repository, tracked)], now())
+      );
     };
-    if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: now() };
-    const isClosed = last?.state === 'closed' && now() - followed.readAt < lookAgainMs;
-    const state = last?.state === 'merged' ? 'merged' : (row?.state ?? (isClosed ? 'closed' : 'open'));
-    if (state === 'open') followed.readAt = now();
-    // Only the pull request itself says when it ended, so that is read once.
-    const isKnown = state !== 'open' && last?.state === state;
-    const found = isKnown ? { end: { state } } : await client.read(repository, own.number, isRequest, own.issue);
-    if (isEndedPull(found)) {
-      followed.isNext = false;
+    if (lastView?.digest !== undefined && lastView.digest === digest()) return { ...lastView, at: now() };
+    const isClosed = lastView?.state === 'closed' && now() - pollState.readAt < recheckIntervalMs;
+    const state = lastView?.state === 'merged' ? 'merged' : (fingerprint?.state ?? (isClosed ? 'closed' : 'open'));
+    if (state === 'open') pollState.readAt = now();
+    // The overview lacks the end time, so read an ended pull request once.
+    const isEndKnown = state !== 'open' && lastView?.state === state;
+    const pull = isEndKnown
+      ? { end: { state } }
+      : await client.read(repository, tracked.number, isRequest, tracked.issue);
+    if (isEndedPull(pull)) {
+      pollState.isNextInLine = false;
       if (tasks.some(({ hasEnded }) => !hasEnded))
-        await mesh.cancelFollowUps(prefix, `the pull request was ${found.end.state}`);
-      return last?.state === found.end.state ? last : factsOf(repository, own.number, found, [], now());
+        await mesh.cancelFollowUps(prefix, `the pull request was ${pull.end.state}`);
+      return lastView?.state === pull.end.state ? lastView : toPullView(repository, tracked.number, pull, [], now());
     }
-    const snapshot = await this.#snapshot(repository, own, await this.#withoutOrders(found, own), tasks, row);
-    followed.isNext = isNextToMerge(found);
-    const isResting = await carryOut(snapshot, followed, now(), {
-      answer: (question) => client.answer(found, question),
-      perform: (action) => this.#perform(repository, snapshot, followed, action),
+    const snapshot = await this.#buildSnapshot(
+      repository,
+      tracked,
+      await this.#stripCommands(pull, tracked),
+      tasks,
+      fingerprint,
+    );
+    pollState.isNextInLine = isNextToMerge(pull);
+    const isIdle = await runPlan(snapshot, pollState, now(), {
+      answer: (question) => client.runQuery(pull, question),
+      perform: (action) => this.#perform(repository, snapshot, pollState, action),
     });
-    const waits = waitsOf({ ...snapshot, memory: followed.memory, now: now() });
-    const facts = { ...factsOf(repository, own.number, found, waits, now()), isStopped: snapshot.isStopped };
-    // The REST API may lag behind the overview.
-    return isResting && row?.headRefOid === found.head ? { ...facts, digest: digest() } : facts;
+    const waits = findMergeBlockers({ ...snapshot, memory: pollState.memory, now: now() });
+    const view = { ...toPullView(repository, tracked.number, pull, waits, now()), isStopped: snapshot.isStopped };
+    // Store the digest only if both APIs agree on the head: the REST API may lag behind the overview.
+    return isIdle && fingerprint?.headRefOid === pull.head ? { ...view, digest: digest() } : view;
   }
 
-  #mayMerge({ autoMerge }: FollowedRepository, { task }: OwnPull): boolean {
+  #canAutoMerge({ autoMerge }: FollowedRepository, { task }: TrackedPull): boolean {
     return autoMerge === true && task !== null && this.mergeProblem === null;
   }
 
-  async #withoutOrders(pull: OpenPull, own: OwnPull): Promise<OpenPull> {
-    const orders = new Set<unknown>();
-    for (const one of [...pull.comments, ...pull.reviews]) {
-      const isReply = 'thread' in one && one.thread !== one.id;
-      if (await this.#parts.isOrder(topicOf(own).number, one, isReply)) orders.add(one);
+  async #stripCommands(pull: OpenPull, tracked: TrackedPull): Promise<OpenPull> {
+    const commands = new Set<unknown>();
+    for (const comment of [...pull.comments, ...pull.reviews]) {
+      const isReply = 'thread' in comment && comment.thread !== comment.id;
+      if (await this.#deps.handleCommand(controlIssueOf(tracked).number, comment, isReply)) commands.add(comment);
     }
-    const isOther = (one: unknown): boolean => !orders.has(one);
-    return { ...pull, comments: pull.comments.filter(isOther), reviews: pull.reviews.filter(isOther) };
+    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
+    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
   }
 
-  async #snapshot(
+  async #buildSnapshot(
     repository: FollowedRepository,
-    own: OwnPull,
+    tracked: TrackedPull,
     pull: OpenPull,
     tasks: readonly FollowUpTask[],
-    row?: PullFingerprint,
+    fingerprint?: PullFingerprint,
   ): Promise<PullSnapshot> {
-    const { client, mesh, mayAsk, isStopped, continuedAt } = this.#parts;
-    const people = [...pull.comments, ...pull.reviews].map(({ by }) => by);
+    const { client, mesh, canRequestWork, isStopped, continuedAt } = this.#deps;
+    const commenters = [...pull.comments, ...pull.reviews].map(({ by }) => by);
     const writers = new Set<string>();
-    for (const login of new Set(pull.fork === null ? people : [...people, pull.author]))
-      if (await mayAsk(login)) writers.add(login);
+    for (const login of new Set(pull.fork === null ? commenters : [...commenters, pull.author]))
+      if (await canRequestWork(login)) writers.add(login);
     return {
       pull,
-      own,
+      own: tracked,
       tasks,
       writers,
-      rules: await client.checks.rulesOf(placeOf(pull), pull.base),
+      rules: await client.checks.rulesOf(repoParamsOf(pull), pull.base),
       queue: await client.queueStateOf(pull),
-      seesAllChecks: client.checks.seesAll(placeOf(pull)),
-      areChecksTracked: row?.checks != null,
-      isStopped: isStopped(topicOf(own)),
-      continuedAt: continuedAt(topicOf(own).number),
+      canReadAllChecks: client.checks.canReadAllChecks(repoParamsOf(pull)),
+      areChecksTracked: fingerprint?.checks != null,
+      isStopped: isStopped(controlIssueOf(tracked)),
+      continuedAt: continuedAt(controlIssueOf(tracked).number),
       isFull: mesh.isFull(),
-      mayMerge: this.#mayMerge(repository, own),
-      isOtherNext: [...this.#followed].some(([number, { isNext }]) => isNext && number !== own.number),
+      mayMerge: this.#canAutoMerge(repository, tracked),
+      isAnotherPullNext: [...this.#pollStates].some(
+        ([number, { isNextInLine }]) => isNextInLine && number !== tracked.number,
+      ),
     };
   }
 
   async #perform(
     repository: FollowedRepository,
     snapshot: PullSnapshot,
-    followed: Followed,
+    pollState: PullPollState,
     action: PullAction,
   ): Promise<ActionResult> {
-    const { client, mesh } = this.#parts;
-    const { pull, own, rules } = snapshot;
+    const { client, mesh } = this.#deps;
+    const { pull, own: tracked, rules } = snapshot;
     switch (action.type) {
       case 'submit':
-        return (await mesh.followUp(own.task, action.draft, repository)) ? 'changed' : 'later';
+        return (await mesh.submitFollowUp(tracked.task, action.draft, repository)) ? 'changed' : 'later';
       case 'cancel':
-        await mesh.cancelFollowUps(pullKeyPrefix(repository, own.number), action.reason);
-        // A task that is being published cannot be cancelled.
+        await mesh.cancelFollowUps(pullKeyPrefix(repository, tracked.number), action.reason);
+        // Retry at the next poll: a task that is being published cannot be cancelled.
         return 'later';
       case 'warn':
-        mesh.warnOfPull(repository, own.number, action.problem);
+        mesh.warnOfPull(repository, tracked.number, action.problem);
         return 'done';
     }
     try {
-      const hasChanged = await client.write(pull, action, rules);
-      followed.isNext ||= action.type === 'update-branch';
+      const hasChanged = await client.performAction(pull, action, rules);
+      pollState.isNextInLine ||= action.type === 'update-branch';
       return hasChanged ? 'changed' : 'done';
     } catch (error) {
       if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
-      // For example, the conversation is locked. The other steps go on without this one.
-      const isMerging = action.type === 'auto-merge' || action.type === 'update-branch';
-      if (isMerging) mesh.warnOfMerging(repository, `#${own.number}: ${error.message}`);
-      else mesh.warnOfPull(repository, own.number, error.message);
+      // Warn and continue with the other actions. A locked conversation is a typical cause.
+      const isMergeAction = action.type === 'auto-merge' || action.type === 'update-branch';
+      if (isMergeAction) mesh.warnOfMerging(repository, `#${tracked.number}: ${error.message}`);
+      else mesh.warnOfPull(repository, tracked.number, error.message);
       return 'done';
     }
   }
 }
 
-/** The newest state that this poller or another one has found. */
-function lastFacts({ told: others = null }: OwnPull, { told }: Followed): PullFacts | null {
-  return told === null || (others !== null && others.at > told.facts.at) ? others : told.facts;
+/** Returns the newest known state, from this poller or another peer's. */
+function latestViewOf({ told: fromMesh = null }: TrackedPull, { told }: PullPollState): PullRequestStatus | null {
+  return told === null || (fromMesh !== null && fromMesh.at > told.facts.at) ? fromMesh : told.facts;
 }

@@ -2,35 +2,35 @@ import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../api/github.ts';
 
-/** Something that a pull request needs before GitHub merges it, and that only a person can do. */
-export interface Wait {
-  /** Such as `license/cla`, or `a review by @acme/web`. */
+/** A merge requirement that only a user can satisfy. */
+export interface MergeBlocker {
+  /** The thing that is awaited, such as `license/cla` or `a review by @acme/web`. */
   readonly on: string;
-  /** What to say on the pull request. Null: GitHub has told these people itself. */
+  /** The comment to post on the pull request. Null if GitHub already notifies the users. */
   readonly text: string | null;
 }
 
-/** A comment on lines of a pull request. */
+/** An inline review comment. */
 export interface LineComment {
   readonly id: number;
-  /** The first comment of its thread, which may be this one. */
+  /** The id of the thread's first comment, which may be this comment. */
   readonly thread: number;
   readonly by: string;
   readonly body: string;
   readonly at: WallMs;
   readonly editedAt: WallMs;
   readonly path: string;
-  /** What it is about in this file, such as `lines 3 to 5`. */
+  /** The position in the file, such as `lines 3 to 5`. */
   readonly place: string;
-  /** The diff that the comment is about. It ends at the commented line. */
+  /** The diff hunk, which ends at the commented line. */
   readonly hunk: string;
 }
 
-/** The own text of a review that asks for something, without its comments on lines, or a request in the conversation. */
+/** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
 export interface PullReview {
-  /** Whether it is a comment in the conversation. */
+  /** Set for a conversation comment. */
   readonly isComment?: true;
-  /** The issue that has the comment, if it was written before the pull request was opened. */
+  /** The number of the issue that has the comment, if it was posted before the pull request was opened. */
   readonly issue?: number;
   readonly id: number;
   readonly by: string;
@@ -38,39 +38,39 @@ export interface PullReview {
   readonly at: WallMs;
 }
 
-/** What the reviewers have decided. Null if they have not. */
+/** The overall review decision. Null if there is none yet. */
 export type ReviewDecision = 'approved' | 'changes-requested' | null;
 
-/** A check of the head commit: of GitHub Actions, or of a service. */
+/** A check on the head commit, from GitHub Actions or an external service. */
 export interface PullCheck {
   readonly name: string;
   /**
-   * `waiting`: only a person can let it go on. `stopped`: it ended without a result, because somebody cancelled it or has
-   * to approve it.
+   * `waiting`: the check needs a user's action to continue. `stopped`: the check ended without a result, because it was
+   * cancelled or needs approval.
    */
   readonly state: 'running' | 'waiting' | 'passed' | 'failed' | 'stopped';
   readonly url: string | null;
-  /** Its job in GitHub Actions. Null for a check of another service. */
+  /** The GitHub Actions job id. Null for an external check. */
   readonly job: number | null;
-  /** Its id if it has comments on lines. */
+  /** The check run id, if the run has annotations. */
   readonly run: number | null;
-  /** What its service says about the result. */
-  readonly says: string;
+  /** The check's output text or status description. */
+  readonly outputText: string;
 }
 
-/** A failed check with what is known about the failure. */
+/** A failed check with details of the failure. */
 export interface FailedCheck extends PullCheck {
   readonly step: string | null;
-  /** The end of what the step has printed. Null if GitHub does not show it. */
+  /** The tail of the failed step's log. Null if the log is unavailable. */
   readonly log: string | null;
-  /** Its comments on lines, such as `a.ts:3: unused variable`. */
+  /** Annotations, such as `a.ts:3: unused variable`. */
   readonly annotations: readonly string[];
-  /** Whether it is a job of GitHub Actions in which nothing ran. */
+  /** True for a GitHub Actions job in which no step ran. */
   readonly hasNoSteps?: boolean;
 }
 
-/** How Octokit names its repository. */
-export const placeOf = ({ repository: { owner, name } }: Pick<OpenPull, 'repository'>) => ({ owner, repo: name });
+/** Returns the `owner` and `repo` parameters for Octokit. */
+export const repoParamsOf = ({ repository: { owner, name } }: Pick<OpenPull, 'repository'>) => ({ owner, repo: name });
 
 /** An open pull request, as GitHub shows it. */
 export interface OpenPull {
@@ -79,31 +79,31 @@ export interface OpenPull {
   readonly title: string;
   readonly url: string;
   readonly author: string;
-  /** Its id in GraphQL. */
+  /** The GraphQL node id. */
   readonly nodeId: string;
   readonly isDraft: boolean;
-  /** Whether GitHub merges it once it may. */
+  /** Whether auto-merge is enabled. */
   readonly isAutoMerging: boolean;
-  /** `pull/12/head` if it is in a fork. */
+  /** The head branch, or `pull/12/head` for a fork. */
   readonly branch: string;
   /** Null if the branch is in the repository itself. */
   readonly fork: (Fork & { readonly pushedAt: WallMs }) | null;
-  /** Why nobody here can push to the branch. Absent or null: that is possible. */
+  /** Why the mesh cannot push to the branch. Absent or null if it can. */
   readonly obstacle?: string | null;
   readonly head: CommitId;
   readonly base: string;
-  /** Null while GitHub computes it. */
+  /** Null while GitHub is still computing mergeability. */
   readonly isMergeable: boolean | null;
-  /** Whether it must contain the newest commit of its base before it can be merged, and does not. */
+  /** Whether the branch is behind a base that requires up-to-date branches. */
   readonly isBehind: boolean;
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullReview[];
   readonly checks: readonly PullCheck[];
   readonly decision: ReviewDecision;
-  /** How many people and teams were asked for a review that they have not given yet. */
-  readonly askedReviewers: number;
-  /** The teams among them, without the name of the organization. */
-  readonly askedTeams?: readonly string[];
-  /** Whether it changes no file. */
+  /** The number of users and teams with a pending review request. */
+  readonly pendingReviewerCount: number;
+  /** The slugs of the teams with a pending review request. */
+  readonly pendingTeams?: readonly string[];
+  /** Whether the pull request changes no files. */
   readonly isEmpty?: boolean;
 }

@@ -1,33 +1,33 @@
-import type { Source } from '../../protocol/record.ts';
+import type { TaskSource } from '../../protocol/record.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { PullFacts, Watch } from '../../protocol/watch.ts';
+import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { RepositoryName } from '../api/github.ts';
 
-/** A pull request that the mesh looks after. */
-export interface OwnPull {
+/** A pull request that the mesh follows: either its own or an adopted one. */
+export interface TrackedPull {
   readonly number: number;
-  /** The task that opened it. Null: somebody else has opened it. */
+  /** The task that opened the pull request. Null if someone else opened it. */
   readonly task: TaskId | null;
-  /** The issue that it answers, and when somebody asked for the task. */
+  /** The issue that the pull request addresses, and when the task was requested. */
   readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
-  /** The comments that its agent heard while it worked. */
+  /** The ids of the comments that the agent acknowledged while it worked. */
   readonly heard?: readonly number[];
-  /** When a person last asked the mesh to look after somebody else's. */
+  /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
-  /** What a poller has last told the mesh about it. */
-  readonly told?: PullFacts | null;
+  /** The state that a poller last broadcast to the mesh. */
+  readonly told?: PullRequestStatus | null;
 }
 
-/** Another task about the same pull request. */
+/** A follow-up task for a pull request. */
 export interface FollowUpTask {
   readonly key: TaskKey;
   readonly hasEnded: boolean;
   readonly cancelledAt: WallMs | null;
-  /** What it has pushed. */
+  /** The commit that the task pushed. */
   readonly commit: CommitId | null;
-  /** The reviews whose own text it has answered, and the comments in the conversation. */
+  /** The ids of the review bodies and conversation comments that the task answered. */
   readonly answered: readonly number[];
-  /** The review threads that it is for. */
+  /** The ids of the review threads that the task addresses. */
   readonly threads?: readonly number[];
 }
 
@@ -35,36 +35,36 @@ export interface FollowUpDraft {
   readonly key: TaskKey;
   readonly title: string;
   readonly prompt: string;
-  readonly source: Extract<Source, { type: 'pull' }>;
+  readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
-  /** Absent: that of the first task. */
+  /** Defaults to the repository of the original task. */
   readonly repository?: { readonly type: 'github' } & RepositoryName;
 }
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
 
-/** What the follower needs from the mesh. */
+/** The follower's interface to the mesh. */
 export interface PullMesh {
-  /** The mesh's pull requests in a repository that may still be open. */
-  ownPulls(repository: RepositoryName): readonly OwnPull[];
-  /** Whether so many tasks are open that no other can start. */
+  /** Returns the mesh's pull requests in a repository that may still be open. */
+  ownPulls(repository: RepositoryName): readonly TrackedPull[];
+  /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
-  /** All tasks whose key starts with the prefix. */
+  /** Returns all tasks whose key starts with the prefix. */
   followUps(prefix: string): readonly FollowUpTask[];
   /**
-   * Submits a task with the limits of the first one, or else with those of the watch. Returns false if it has to be
-   * submitted again.
+   * Submits a follow-up with the limits of the original task, or else those of the watch. Returns false if the caller
+   * must retry.
    */
-  followUp(first: TaskId | null, draft: FollowUpDraft, repository: FollowedRepository): Promise<boolean>;
+  submitFollowUp(originalTask: TaskId | null, draft: FollowUpDraft, repository: FollowedRepository): Promise<boolean>;
   /** Cancels the open tasks whose key starts with the prefix. */
   cancelFollowUps(prefix: string, reason: string): Promise<void>;
-  /** Tells the owner of this PC why a pull request gets no attention. */
+  /** Warns this PC's user that a pull request cannot be followed up. */
   warnOfPull(repository: RepositoryName, number: number, problem: string): void;
-  /** Tells the owner of this PC why pull requests are not merged automatically. */
+  /** Warns this PC's user that pull requests cannot be merged automatically. */
   warnOfMerging(repository: RepositoryName, problem: string): void;
-  tellPulls(pulls: readonly PullFacts[]): Promise<void>;
+  broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
 }
 
-/** Where people stop and continue the work. */
-export const topicOf = ({ number, issue }: OwnPull): NonNullable<OwnPull['issue']> =>
+/** Returns the issue on which users stop and resume the work. Falls back to the pull request itself. */
+export const controlIssueOf = ({ number, issue }: TrackedPull): NonNullable<TrackedPull['issue']> =>
   issue ?? { number, askedAt: wallMs(0) };

@@ -1,21 +1,24 @@
-import type { Source } from '../../protocol/record.ts';
+import type { TaskSource } from '../../protocol/record.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
 import { isOwnComment } from '../text/replies.ts';
 import type { LineComment, OpenPull, PullCheck, PullReview } from './open-pull.ts';
 
-type PullSource = Extract<Source, { type: 'pull' }>;
+type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
 const keyOf = ({ repository, number }: OpenPull, need: PullEvent['need'], id: string): TaskKey =>
   pullKey(repository, number, { need, id });
 
-/** Something that an open pull request needs. The key says what it answers, so noticing it twice does no harm. */
-export type Need =
+/**
+ * Follow-up work that an open pull request needs. The key identifies the triggering event, so submitting the same need
+ * twice is harmless.
+ */
+export type FollowUpNeed =
   | {
       readonly why: 'reviews';
       readonly key: TaskKey;
-      readonly threads: readonly Thread[];
+      readonly threads: readonly ReviewThread[];
       readonly reviews: readonly PullReview[];
     }
   | ChecksNeed
@@ -25,190 +28,216 @@ export interface ChecksNeed {
   readonly why: 'checks';
   readonly key: TaskKey;
   readonly failed: readonly PullCheck[];
-  /** The names of checks that also fail on the base, so that this pull request cannot fix them. */
+  /** The names of checks that also fail on the base, and that this pull request therefore cannot fix. */
   readonly alsoOnBase: readonly string[];
-  /** Whether they have failed only in the merge queue, together with the newest base. */
+  /** Set if the checks failed only in the merge queue, against the latest base. */
   readonly isFromQueue?: true;
 }
 
-/** A conversation about some lines, oldest comment first. */
-export interface Thread {
+/** A review thread, oldest comment first. */
+export interface ReviewThread {
   readonly id: number;
   readonly comments: readonly LineComment[];
 }
 
-/** What the mesh already knows about a pull request. */
-export interface Known {
+/** What the mesh knows about a pull request's earlier follow-ups and its participants. */
+export interface FollowUpContext {
   readonly now: WallMs;
   /**
-   * The key to use for a need. It is a new one if a person stopped the task with this key and later continued the work.
+   * Returns the key to use for a need. The key is new if a user stopped the task with this key and later resumed the
+   * work.
    */
-  renewed(key: TaskKey): TaskKey;
-  /** Whether there is, or was, a task with this key. */
-  isAnswered(key: TaskKey): boolean;
-  /** Whether a task has answered this review's own text. */
+  effectiveKey(key: TaskKey): TaskKey;
+  /** Whether a need with this key has been handled or is being handled. */
+  isHandled(key: TaskKey): boolean;
+  /** Whether a task has already answered this review's body. */
   hasReply(review: number): boolean;
-  /** Whether this person may start work: see the triggers of issues. */
-  mayAsk(login: string): boolean;
-  /** How many failed commits in a row the mesh has already answered. */
-  readonly redCommits: number;
+  /** Whether this user may request work. The rules are the same as for issues. */
+  canRequestWork(login: string): boolean;
+  /** The number of consecutive commits that the mesh has made to fix checks. */
+  readonly checkFixCount: number;
 }
 
-/** Wait until reviewers have written nothing for this long, because people often write several comments in a row. */
-const quietMs = 2 * 60_000;
-/** After this many replies in one thread, a person must decide. */
+/** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
+const reviewDebounceMs = 2 * 60_000;
+/** Maximum number of replies in one thread. After that, a user must decide. */
 const maxReplies = 5;
-/** After this many failed commits in a row, a person must look. */
-export const maxRedCommits = 3;
+/** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
+export const maxCheckFixes = 3;
 
-/** The most urgent thing that the pull request needs now. Null if it needs nothing. */
-export function needOf(pull: OpenPull, known: Known): Need | null {
-  const found = [reviewsOf(pull, known), conflictOf(pull), checksOf(pull, known)].filter((need) => need !== null);
-  const needs = found.map((need): Need => ({ ...need, key: known.renewed(need.key) }));
-  // Skip what a task has already answered, even if it did not help: another need may still be open.
-  return needs.find(({ key }) => !known.isAnswered(key)) ?? null;
+/** Returns the pull request's most urgent unhandled need, or null. */
+export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const candidates = [findReviewNeed(pull, context), findConflictNeed(pull), findChecksNeed(pull, context)].filter(
+    (need) => need !== null,
+  );
+  const needs = candidates.map((need): FollowUpNeed => ({ ...need, key: context.effectiveKey(need.key) }));
+  // Skip needs that already had a task, even an unsuccessful one, so that they do not block other needs.
+  return needs.find(({ key }) => !context.isHandled(key)) ?? null;
 }
 
-function reviewsOf(pull: OpenPull, known: Known): Need | null {
-  const isForBot = callsOneOf(otherBotsOn(pull));
-  const isHeard = (one: Said): boolean => !isForBot(one) && isHeardFrom(one, known);
-  const asked = threadsOf(pull.comments, isHeard)
+function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const isForBot = mentionsAnyBot(otherBotNames(pull));
+  const isTrusted = (comment: AuthoredComment): boolean => !isForBot(comment) && isTrustedComment(comment, context);
+  const threadRequests = groupIntoThreads(pull.comments, isTrusted)
     .flatMap((thread) => {
-      const request = requestIn(thread, isHeard);
+      const request = findOpenRequest(thread, isTrusted);
       return request === null ? [] : [{ thread, request }];
     })
     .slice(0, Limits.threads);
   const reviews = pull.reviews
-    .filter((one) => !asksNothing(one.body) && !isOwnComment(one.body) && !isForBot(one))
-    .filter(({ id, by }) => known.mayAsk(by) && !known.hasReply(id))
+    .filter((comment) => !isNonActionable(comment.body) && !isOwnComment(comment.body) && !isForBot(comment))
+    .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
     .slice(0, Limits.threads);
-  const newest = [...asked.map(({ request }) => request), ...reviews]
+  const newest = [...threadRequests.map(({ request }) => request), ...reviews]
     .toSorted((a, b) => a.at - b.at || a.id - b.id)
     .at(-1);
-  if (newest === undefined || known.now - newest.at < quietMs) return null;
-  const threads = asked.map(({ thread }) => thread);
+  if (newest === undefined || context.now - newest.at < reviewDebounceMs) return null;
+  const threads = threadRequests.map(({ thread }) => thread);
   return { why: 'reviews', key: keyOf(pull, 'review', `${newest.id}`), threads, reviews };
 }
 
-/** Words of thanks and praise, and the small words between them. */
-const praise = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
-const filler =
+/** Words of thanks and praise. `fillerPattern` matches the words that may surround them. */
+const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
+const fillerPattern =
   /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
-/** These only ask for something if they answer somebody. */
-const consent = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
+/** Words of agreement. They count as a request only in a reply. */
+const agreementPattern = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
-/** A comment without words, or only with praise or consent. */
-function asksNothing(body: string, isAnswer = false): boolean {
+/** Whether a comment has no words, or only praise or agreement. */
+function isNonActionable(body: string, isReply = false): boolean {
   if (/[?👎]/u.test(body)) return false;
   const words = body.match(/[\p{L}\p{N}]+/gu) ?? [];
-  const isEmpty = (word: string): boolean => praise.test(word) || (!isAnswer && consent.test(word));
-  return words.length === 0 || (words.some(isEmpty) && words.every((word) => isEmpty(word) || filler.test(word)));
+  const isCourtesyWord = (word: string): boolean =>
+    praisePattern.test(word) || (!isReply && agreementPattern.test(word));
+  return (
+    words.length === 0 ||
+    (words.some(isCourtesyWord) && words.every((word) => isCourtesyWord(word) || fillerPattern.test(word)))
+  );
 }
 
-type Said = Pick<LineComment, 'by' | 'body'>;
+type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
 
-const bot = '[bot]';
+const botSuffix = '[bot]';
 
 /**
- * Ignores comments by strangers, even if they copy the marker of the mesh's own comments. With a GitHub App, the mesh's
- * own comments are written by a bot.
+ * Whether a comment is from an authorized user or from the mesh. A stranger's comment is untrusted even if it copies
+ * the mesh's marker. With a GitHub App, the mesh comments as a bot.
  */
-const isHeardFrom = ({ by, body }: Said, { mayAsk }: Known): boolean =>
-  mayAsk(by) || (by.endsWith(bot) && isOwnComment(body));
+const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
+  canRequestWork(by) || (by.endsWith(botSuffix) && isOwnComment(body));
 
-/** The names by which people call the bots that have reviewed the pull request: `coderabbitai` for `coderabbitai[bot]`. */
-const otherBotsOn = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
+/** Returns the mention names of other bots that reviewed the pull request: `coderabbitai` for `coderabbitai[bot]`. */
+const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
   new Set(
     [...comments, ...reviews].flatMap(({ by, body }) =>
-      by.endsWith(bot) && !isOwnComment(body) ? [by.slice(0, -bot.length).toLowerCase()] : [],
+      by.endsWith(botSuffix) && !isOwnComment(body) ? [by.slice(0, -botSuffix.length).toLowerCase()] : [],
     ),
   );
 
-/** Whether a comment speaks to one of these bots, and so not to the mesh: `@coderabbitai ignore`. */
-const callsOneOf =
+/**
+ * Returns a predicate for comments that address one of these bots rather than the mesh, such as `@coderabbitai ignore`.
+ */
+const mentionsAnyBot =
   (bots: ReadonlySet<string>) =>
-  ({ body }: Said): boolean =>
+  ({ body }: AuthoredComment): boolean =>
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
 /**
- * The last comment that asks for something since the mesh has replied, unless it has replied too often. Only its own
- * author may have said more since, such as thanks: a word of somebody else has answered it.
+ * Returns the last comment that requests something after the mesh's last reply. Returns null if the mesh has replied
+ * too often, or if someone other than the request's author has commented since, which counts as an answer.
  */
-function requestIn({ comments }: Thread, isHeard: (one: Said) => boolean): LineComment | null {
-  const since = comments.findLastIndex(isOwn) + 1;
-  const last = comments.findLastIndex((one, index) => {
-    const before = comments[index - 1];
-    const isAnswer = before !== undefined && (!isOwn(before) || /\?\s*$/m.test(before.body));
-    return index >= since && isHeard(one) && !asksNothing(one.body, isAnswer);
+function findOpenRequest(
+  { comments }: ReviewThread,
+  isTrusted: (comment: AuthoredComment) => boolean,
+): LineComment | null {
+  const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
+  const requestIndex = comments.findLastIndex((comment, index) => {
+    const previous = comments[index - 1];
+    const isReply = previous !== undefined && (!isMeshReply(previous) || /\?\s*$/m.test(previous.body));
+    return index >= firstUnansweredIndex && isTrusted(comment) && !isNonActionable(comment.body, isReply);
   });
-  const request = comments[last];
-  const isSettled = comments.slice(last + 1).some(({ by }) => by !== request?.by);
-  return request === undefined || isSettled || comments.filter(isOwn).length >= maxReplies ? null : request;
+  const request = comments[requestIndex];
+  const isSettled = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
+  return request === undefined || isSettled || comments.filter(isMeshReply).length >= maxReplies ? null : request;
 }
 
-const isOwn = ({ body }: Pick<LineComment, 'body'>): boolean => isOwnComment(body);
+const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isOwnComment(body);
 
 /**
- * Up to the last comment by somebody who is heard. What strangers and bots wrote before belongs to what this person
- * answers. What they write or edit later has not been read by anybody.
+ * Groups comments into threads, each ending at its last trusted comment. Earlier comments by strangers and bots are
+ * kept as context. Anything that they post or edit later is dropped, because no trusted user has read it.
  */
-function threadsOf(comments: readonly LineComment[], isHeard: (one: Said) => boolean): readonly Thread[] {
+function groupIntoThreads(
+  comments: readonly LineComment[],
+  isTrusted: (comment: AuthoredComment) => boolean,
+): readonly ReviewThread[] {
   const threads = Map.groupBy(comments, ({ thread }) => thread);
-  return [...threads].flatMap(([id, ofThread]) => {
-    const all = ofThread.toSorted((a, b) => a.id - b.id);
-    const last = all.findLast(isHeard);
-    if (last === undefined) return [];
-    const isRead = (one: LineComment): boolean => isHeard(one) || (one.id < last.id && one.editedAt <= last.at);
-    return [{ id, comments: all.filter(isRead) }];
+  return [...threads].flatMap(([id, threadComments]) => {
+    const sorted = threadComments.toSorted((a, b) => a.id - b.id);
+    const lastTrusted = sorted.findLast(isTrusted);
+    if (lastTrusted === undefined) return [];
+    const isVetted = (comment: LineComment): boolean =>
+      isTrusted(comment) || (comment.id < lastTrusted.id && comment.editedAt <= lastTrusted.at);
+    return [{ id, comments: sorted.filter(isVetted) }];
   });
 }
 
-/** Acts once for each head commit: the base may move many times a day while the conflict stays the same. */
-const conflictOf = (pull: OpenPull): Need | null =>
+/**
+ * Keyed by the head commit, so it triggers once per commit. The base may move many times a day while the conflict stays
+ * the same.
+ */
+const findConflictNeed = (pull: OpenPull): FollowUpNeed | null =>
   pull.isMergeable === false ? { why: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
 
-/** Whether the mesh has tried to fix the checks often enough. */
-export const hasGivenUp = ({ checks }: OpenPull, { redCommits }: Pick<Known, 'redCommits'>): boolean =>
-  redCommits >= maxRedCommits && isRed(checks);
+/** Whether the checks still fail after the maximum number of fix attempts. */
+export const hasGivenUp = ({ checks }: OpenPull, { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>): boolean =>
+  checkFixCount >= maxCheckFixes && haveChecksFailed(checks);
 
-const isRed = (checks: readonly PullCheck[]): boolean =>
+const haveChecksFailed = (checks: readonly PullCheck[]): boolean =>
   checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
 
-/** Acts once for each head commit, after all checks have ended. */
-function checksOf(pull: OpenPull, { redCommits }: Known): ChecksNeed | null {
-  if (!isRed(pull.checks) || redCommits >= maxRedCommits) return null;
+/** Triggers once per head commit, after all checks have finished. */
+function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): ChecksNeed | null {
+  if (!haveChecksFailed(pull.checks) || checkFixCount >= maxCheckFixes) return null;
   const failed = pull.checks.filter(({ state }) => state === 'failed');
   return { why: 'checks', key: keyOf(pull, 'checks', pull.head), failed, alsoOnBase: [] };
 }
 
-/** The same for checks of the merge queue. Null if the mesh has tried to fix this commit, or too many before it. */
-export function checksNeedOf(pull: OpenPull, failed: readonly PullCheck[], known: Known): ChecksNeed | null {
-  const key = known.renewed(keyOf(pull, 'checks', pull.head));
-  return known.isAnswered(key) || known.redCommits >= maxRedCommits
+/**
+ * Like `findChecksNeed`, but for checks in the merge queue. Returns null if the mesh already tried to fix this commit,
+ * or has reached the attempt limit.
+ */
+export function findQueueChecksNeed(
+  pull: OpenPull,
+  failed: readonly PullCheck[],
+  context: FollowUpContext,
+): ChecksNeed | null {
+  const key = context.effectiveKey(keyOf(pull, 'checks', pull.head));
+  return context.isHandled(key) || context.checkFixCount >= maxCheckFixes
     ? null
     : { why: 'checks', key, failed, alsoOnBase: [] };
 }
 
-export const sourceOf = ({ number, url, branch, fork }: OpenPull, need: Need): PullSource => ({
+export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: FollowUpNeed): PullSource => ({
   type: 'pull',
   number,
   url,
   branch,
   why: need.why,
   threads: need.why === 'reviews' ? need.threads.map(({ id }) => id) : [],
-  ...(need.why === 'reviews' && answeredIn(need.reviews)),
+  ...(need.why === 'reviews' && requestIdsOf(need.reviews)),
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 
-function answeredIn(asked: readonly PullReview[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
+function requestIdsOf(requests: readonly PullReview[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
   const [reviews, comments] = [false, true].map((isComment) =>
-    asked.filter((one) => (one.isComment === true) === isComment).map(({ id }) => id),
+    requests.filter((request) => (request.isComment === true) === isComment).map(({ id }) => id),
   );
-  const earlier = asked.filter(({ issue }) => issue !== undefined);
-  const number = earlier[0]?.issue;
+  const issueRequests = requests.filter(({ issue }) => issue !== undefined);
+  const number = issueRequests[0]?.issue;
   return {
     ...(reviews?.length && { reviews }),
     ...(comments?.length && { comments }),
-    ...(number !== undefined && { onIssue: { number, comments: earlier.map(({ id }) => id) } }),
+    ...(number !== undefined && { onIssue: { number, comments: issueRequests.map(({ id }) => id) } }),
   };
 }

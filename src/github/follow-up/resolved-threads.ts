@@ -1,9 +1,12 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../api/github.ts';
-import { askGraphql } from '../api/graphql.ts';
+import { runGraphql } from '../api/graphql.ts';
 
-/** The REST API says neither which conversations are resolved, nor whether the protection of the base demands that. */
+/**
+ * Uses GraphQL because the REST API reports neither which threads are resolved nor whether the base requires resolved
+ * threads.
+ */
 const query = `query Threads($owner: String!, $name: String!, $number: Int!, $after: String) {
   repository(owner: $owner, name: $name) {
     pullRequest(number: $number) {
@@ -38,36 +41,40 @@ const pageSchema = z
   })
   .transform(({ repository }) => repository.pullRequest);
 
-const question = {
+const threadsQuery = {
   query,
   schema: pageSchema,
   problem: 'GitHub does not say which review threads are resolved',
   fix: 'let the token read pull requests',
 };
 
-/** The conversations about lines of a pull request. */
-export interface Conversations {
-  /** The first comment of each one that a person has marked as resolved. */
+/** The resolution state of a pull request's review threads. */
+export interface ReviewThreadStatus {
+  /** The id of the first comment of each resolved thread. */
   readonly resolved: ReadonlySet<number>;
   readonly openCount: number;
-  /** Whether the protection of the base lets GitHub merge nothing while one is open. */
+  /** Whether the base's branch protection blocks merging while a thread is unresolved. */
   readonly mustBeResolved: boolean;
 }
 
-/** @throws ForgeError */
-export async function readConversations(
+/**
+ * Fetches the resolution state of all review threads.
+ *
+ * @throws ForgeError
+ */
+export async function fetchReviewThreadStatus(
   octokit: Octokit,
   repository: RepositoryName,
   number: number,
-): Promise<Conversations> {
+): Promise<ReviewThreadStatus> {
   const resolved = new Set<number>();
   let openCount = 0;
   for (let after: string | null = null; ; ) {
-    const page: z.infer<typeof pageSchema> = await askGraphql(octokit, repository, question, { number, after });
+    const page: z.infer<typeof pageSchema> = await runGraphql(octokit, repository, threadsQuery, { number, after });
     const { nodes, pageInfo } = page.reviewThreads;
     for (const { isResolved, comments } of nodes) {
       if (!isResolved) openCount += 1;
-      else for (const { fullDatabaseId: first } of comments.nodes) resolved.add(first);
+      else for (const { fullDatabaseId: firstCommentId } of comments.nodes) resolved.add(firstCommentId);
     }
     after = pageInfo.endCursor;
     const mustBeResolved = page.baseRef?.refUpdateRule?.requiresConversationResolution === true;

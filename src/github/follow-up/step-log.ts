@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { printable } from '../../base/lines.ts';
+import { stripControlCharacters } from '../../base/lines.ts';
 
-/** In characters. */
-const mostText = 8_000;
+/** Maximum length of the returned log, in characters. */
+const maxLogLength = 8_000;
 
 const timeSchema = z.iso.datetime({ offset: true }).nullish();
 /** A step of a job in GitHub Actions. */
@@ -14,32 +14,32 @@ export const stepSchema = z.object({
 });
 export type JobStep = z.infer<typeof stepSchema>;
 
-/** Each line of a job's log begins with its time: `2026-01-02T03:04:05.1234567Z npm test`. */
-const timed = /^\uFEFF?(\d{4}-\d\d-\d\dT[\d:]+)(?:\.\d+)?Z /;
-const error = '##[error]';
+/** Each line of a job's log starts with a timestamp: `2026-01-02T03:04:05.1234567Z npm test`. */
+const timestampPattern = /^\uFEFF?(\d{4}-\d\d-\d\dT[\d:]+)(?:\.\d+)?Z /;
+const errorMarker = '##[error]';
 
 /**
- * The end of what a step has printed. GitHub has one log for all steps, and after the failed one come the logs of service
- * containers and the clean-up.
+ * Extracts the tail of a step's output from the job's log. GitHub keeps one log for all steps, and the failed step is
+ * followed by service container logs and cleanup.
  */
-export function logOfStep(log: string, step: JobStep | null): string {
-  // Comparisons with an unknown time are false, so the line is kept.
-  const from = Date.parse(step?.started_at ?? '');
-  const to = Date.parse(step?.completed_at ?? '');
-  let at = Number.NaN;
+export function extractStepLog(log: string, step: JobStep | null): string {
+  // An unknown time is NaN. Comparisons with NaN are false, so the line is kept.
+  const startMs = Date.parse(step?.started_at ?? '');
+  const endMs = Date.parse(step?.completed_at ?? '');
+  let lineTimeMs = Number.NaN;
   const lines: string[] = [];
   for (const line of log.split('\n')) {
-    const time = timed.exec(line);
-    if (time !== null) at = Date.parse(`${time[1]}Z`);
-    // Steps begin and end at full seconds, so the next step may begin in the last one.
-    if (at < from || at > to) continue;
-    lines.push(printable(line.replace(timed, '')));
+    const time = timestampPattern.exec(line);
+    if (time !== null) lineTimeMs = Date.parse(`${time[1]}Z`);
+    // Step times have one-second precision, so the last second may include lines of the next step.
+    if (lineTimeMs < startMs || lineTimeMs > endMs) continue;
+    lines.push(stripControlCharacters(line.replace(timestampPattern, '')));
   }
-  // The runner marks a step's errors. What follows the last one belongs to the next step.
-  const last = step === null ? -1 : lines.findLastIndex((line) => line.startsWith(error));
+  // The runner marks a step's errors. Lines after the last error belong to the next step.
+  const lastErrorIndex = step === null ? -1 : lines.findLastIndex((line) => line.startsWith(errorMarker));
   return lines
-    .slice(0, last === -1 ? lines.length : last + 1)
+    .slice(0, lastErrorIndex === -1 ? lines.length : lastErrorIndex + 1)
     .join('\n')
     .trimEnd()
-    .slice(-mostText);
+    .slice(-maxLogLength);
 }

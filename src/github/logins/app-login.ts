@@ -18,118 +18,124 @@ export interface AppSettings {
 }
 
 /**
- * In seconds. GitHub takes a signature only while it is valid by GitHub's clock, and for at most 10 minutes. Now is in the
- * middle of them, so the clock of this PC may be wrong by 5 minutes.
+ * Backdates the App's JWT, in seconds. GitHub accepts a JWT for at most 10 minutes, by its own clock. Centering that
+ * window on the current time tolerates 5 minutes of clock skew.
  */
-const signedEarlierS = -270;
+const jwtTimeOffsetS = -270;
 
-interface App {
+interface AppClient {
   readonly auth: ReturnType<typeof createAppAuth>;
   readonly octokit: Octokit;
 }
 
 /**
- * A GitHub App that the person has created and installed. GitHub gives it a token for each account that it is installed
- * on, which is valid for an hour.
+ * Authenticates as a GitHub App that the user has created and installed. GitHub issues a one-hour token for each
+ * installation.
  */
 export class AppLogin implements GitHubLogin {
   readonly type = 'app';
-  readonly isThere = true;
-  readonly renewal = 'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE names a key of that App';
+  readonly isAvailable = true;
+  readonly renewalHint = 'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE names a key of that App';
   readonly #settings: AppSettings;
   readonly #installations = new Map<string, number>();
-  #app: Promise<App> | null = null;
+  #app: Promise<AppClient> | null = null;
 
   constructor(settings: AppSettings) {
     this.#settings = settings;
   }
 
   async token(repository: RepositoryName | null): Promise<string> {
-    const token = await this.#token(repository);
-    secrets.learn('the token of the GitHub App', token);
+    const token = await this.#fetchToken(repository);
+    secrets.register('the token of the GitHub App', token);
     return token;
   }
 
-  async #token(repository: RepositoryName | null): Promise<string> {
-    const { auth, octokit } = await this.#opened();
+  async #fetchToken(repository: RepositoryName | null): Promise<string> {
+    const { auth, octokit } = await this.#getClient();
     if (repository === null) return (await auth({ type: 'app' })).token;
     const key = `${repository.owner}/${repository.name}`.toLowerCase();
-    const installationId = this.#installations.get(key) ?? (await this.#find(repository, octokit));
+    const installationId = this.#installations.get(key) ?? (await this.#findInstallationId(repository, octokit));
     this.#installations.set(key, installationId);
     try {
       return (await auth({ type: 'installation', installationId })).token;
     } catch (error) {
-      // The App may have been removed and installed again.
+      // Clear the cached id: the App may have been reinstalled.
       this.#installations.delete(key);
       throw error;
     }
   }
 
-  async #find({ owner, name: repo }: RepositoryName, octokit: Octokit): Promise<number> {
+  async #findInstallationId({ owner, name: repo }: RepositoryName, octokit: Octokit): Promise<number> {
     try {
       return (await octokit.rest.apps.getRepoInstallation({ owner, repo })).data.id;
     } catch (error) {
       if (!(error instanceof ForgeError && error.code === 'not-found')) throw error;
       const { data: app } = await octokit.rest.apps.getAuthenticated();
       const page = app === null ? 'the App’s page' : `${app.html_url}/installations/new`;
-      const what = `the GitHub App is not installed on ${owner}/${repo}`;
-      throw new ForgeError('forbidden', what, `add the repository at ${page}`, error.status, { cause: error });
+      const problem = `the GitHub App is not installed on ${owner}/${repo}`;
+      throw new ForgeError('forbidden', problem, `add the repository at ${page}`, error.status, { cause: error });
     }
   }
 
-  /** Reads the key once. After a failure, the next call tries again. */
-  #opened(): Promise<App> {
-    this.#app ??= this.#open().catch((error: unknown) => {
+  /** Initializes the App client once. After a failure, the next call retries. */
+  #getClient(): Promise<AppClient> {
+    this.#app ??= this.#createClient().catch((error: unknown) => {
       this.#app = null;
       throw error;
     });
     return this.#app;
   }
 
-  async #open(): Promise<App> {
+  async #createClient(): Promise<AppClient> {
     const { appId, keyFile, ...urls } = this.#settings;
-    const privateKey = await readKey(appId, keyFile);
+    const privateKey = await readPrivateKey(appId, keyFile);
     const [{ createAppAuth }, { createOctokit }] = await Promise.all([
       import('@octokit/auth-app'),
       import('../api/github-http.ts'),
     ]);
-    // Requests for tokens carry a signature of the App instead of a token.
-    const asApp: GitHubLogin = {
+    // Token requests authenticate with the App's JWT rather than an installation token.
+    const jwtLogin: GitHubLogin = {
       type: 'app',
-      isThere: true,
-      renewal: this.renewal,
+      isAvailable: true,
+      renewalHint: this.renewalHint,
       token: async () => (await auth({ type: 'app' })).token,
     };
-    const octokit = createOctokit({ ...urls, login: asApp });
-    const auth = createAppAuth({ appId, privateKey, request: octokit.request, timeDifference: signedEarlierS });
+    const octokit = createOctokit({ ...urls, login: jwtLogin });
+    const auth = createAppAuth({ appId, privateKey, request: octokit.request, timeDifference: jwtTimeOffsetS });
     return { auth, octokit };
   }
 }
 
-/** In bytes. GitHub's keys have less than 2 KiB. */
-const largestKey = 64 * 1024;
+/** Maximum size of the key file. GitHub's keys are smaller than 2 KiB. */
+const maxKeyBytes = 64 * 1024;
 
-/** Returns the key as PKCS #8, which every JavaScript runtime can read. GitHub's key files have an older format. */
-async function readKey(appId: string, file: string): Promise<string> {
-  const wrong = (what: string, fix: string, cause?: unknown): ForgeError =>
-    new ForgeError('unauthorized', what, fix, null, { cause });
+/**
+ * Reads the private key and converts it to PKCS #8, which every JavaScript runtime supports. GitHub's key files use an
+ * older format.
+ */
+async function readPrivateKey(appId: string, file: string): Promise<string> {
+  const configError = (problem: string, fix: string, cause?: unknown): ForgeError =>
+    new ForgeError('unauthorized', problem, fix, null, { cause });
   if (appId === '' || file === '') {
     const [set, unset] = appId === '' ? ['PRIVATE_KEY_FILE', 'ID'] : ['ID', 'PRIVATE_KEY_FILE'];
-    throw wrong(`GITHUB_APP_${set} is set, but GITHUB_APP_${unset} is not`, 'set both, or neither');
+    throw configError(`GITHUB_APP_${set} is set, but GITHUB_APP_${unset} is not`, 'set both, or neither');
   }
   if (!isAbsolute(file)) {
-    // Does not quote the value: people put the key itself there.
-    throw wrong('GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path', 'give the path of the downloaded .pem file');
+    // Do not quote the value: users sometimes put the key itself in this variable.
+    throw configError(
+      'GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path',
+      'give the path of the downloaded .pem file',
+    );
   }
-  const { text } = await readText(file, { limit: largestKey }).catch((cause: Error) => {
+  const { text } = await readText(file, { limit: maxKeyBytes }).catch((cause: Error) => {
     const fix = 'check GITHUB_APP_PRIVATE_KEY_FILE, and that you may read the file';
-    throw wrong(`cannot read the key of the GitHub App in ${file} (${cause.message})`, fix, cause);
+    throw configError(`cannot read the key of the GitHub App in ${file} (${cause.message})`, fix, cause);
   });
-  secrets.learn('the key of the GitHub App', text);
+  secrets.register('the key of the GitHub App', text);
   try {
     return createPrivateKey(text).export({ type: 'pkcs8', format: 'pem' }).toString();
   } catch (cause) {
     const fix = 'create a private key on the App’s page and give the downloaded .pem file';
-    throw wrong(`${file} contains no private key`, fix, cause);
+    throw configError(`${file} contains no private key`, fix, cause);
   }
 }

@@ -3,43 +3,43 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { GitHubLogin } from './login.ts';
 
-/** How long to remember the token. While the peer runs, a person may log in, log out or switch accounts. */
-const rememberMs = 60_000;
+/** How long the token is cached. The user may log in, log out or switch accounts while the peer runs. */
+const tokenTtlMs = 60_000;
 
-/** The login of the `gh` command, if it is installed and logged in. */
+/** Uses the token of the `gh` CLI, if `gh` is installed and logged in. */
 export class GhLogin implements GitHubLogin {
   readonly type = 'gh';
-  readonly renewal = 'run `gh auth login`';
+  readonly renewalHint = 'run `gh auth login`';
   readonly #env: Readonly<Record<string, string | undefined>>;
   readonly #serverUrl: string;
-  #asked: { readonly at: number; readonly token: Promise<string | null> } | null = null;
-  #isThere = false;
+  #cached: { readonly at: number; readonly token: Promise<string | null> } | null = null;
+  #isAvailable = false;
 
   constructor(env: Readonly<Record<string, string | undefined>>, serverUrl: string) {
     this.#env = env;
     this.#serverUrl = serverUrl;
   }
 
-  /** Asks again in the background if the last answer is old. */
-  get isThere(): boolean {
+  /** Returns the last known state, and refreshes it in the background if it is stale. */
+  get isAvailable(): boolean {
     spawn('asking gh for its login', () => this.token());
-    return this.#isThere;
+    return this.#isAvailable;
   }
 
   token(): Promise<string | null> {
     const now = performance.now();
-    if (this.#asked === null || now - this.#asked.at > rememberMs) this.#asked = { at: now, token: this.#ask() };
-    return this.#asked.token;
+    if (this.#cached === null || now - this.#cached.at > tokenTtlMs) this.#cached = { at: now, token: this.#refresh() };
+    return this.#cached.token;
   }
 
-  async #ask(): Promise<string | null> {
-    const token = await this.#tokenOfGh();
-    this.#isThere = token !== null;
-    if (token !== null) secrets.learn('the token of `gh`', token);
+  async #refresh(): Promise<string | null> {
+    const token = await this.#readGhToken();
+    this.#isAvailable = token !== null;
+    if (token !== null) secrets.register('the token of `gh`', token);
     return token;
   }
 
-  async #tokenOfGh(): Promise<string | null> {
+  async #readGhToken(): Promise<string | null> {
     if (!URL.canParse(this.#serverUrl) || !this.#env.PATH) return null;
     const args = ['auth', 'token', '--hostname', new URL(this.#serverUrl).host];
     const { failed, stdout } = await run('gh', args, { env: this.#env });

@@ -1,14 +1,14 @@
-/** Invisible on GitHub. Each comment that the mesh writes on an issue begins with it. */
-const beginning = '<!-- issue-mesh:';
+/** Every issue comment of the mesh starts with this prefix. GitHub does not render HTML comments. */
+const markerPrefix = '<!-- issue-mesh:';
 
-/** Every PC of the mesh finds the comment by this marker, whichever login wrote it. */
-export const progressMarker = `${beginning}progress -->`;
+/** Identifies the progress comment, so that any PC can find it regardless of which login wrote it. */
+export const progressMarker = `${markerPrefix}progress -->`;
 
-/** Follows the marker above while the issue waits for others. */
-export const blockedMarker = `${beginning}blocked -->`;
+/** Follows `progressMarker` while the issue is blocked by other issues. */
+export const blockedMarker = `${markerPrefix}blocked -->`;
 
-/** Marks the answer to a comment, so that it is written only once. */
-export const answerMarker = (comment: number): string => `${beginning}answer to ${comment} -->`;
+/** Identifies the reply to a comment, so that the mesh replies only once. */
+export const answerMarker = (commentId: number): string => `${markerPrefix}answer to ${commentId} -->`;
 
 export const isProgressComment = (body: string | null | undefined): boolean =>
   body?.startsWith(progressMarker) ?? false;
@@ -16,4 +16,4 @@ export const isProgressComment = (body: string | null | undefined): boolean =>
 export const isBlockedComment = (body: string | null | undefined): boolean =>
   isProgressComment(body) && body?.includes(blockedMarker) === true;
 
-export const isMeshComment = (body: string | null | undefined): boolean => body?.startsWith(beginning) ?? false;
+export const isMeshComment = (body: string | null | undefined): boolean => body?.startsWith(markerPrefix) ?? false;

@@ -1,40 +1,40 @@
 import { isEnded } from '../../facts/task-text.ts';
 import { isBlockedComment, progressMarker } from './marker.ts';
-import { type NameOf, progressText, type Reported } from './progress-text.ts';
+import { formatProgress, type ReportedTask, type WorkerNameLookup } from './progress-text.ts';
 
-/** The shortest time between two edits of one comment. */
-const pauseMs = 5_000;
+/** Minimum interval between two writes of the same comment. */
+const minWriteIntervalMs = 5_000;
 
-/** A progress comment of the mesh, as GitHub shows it. */
-export interface Shown {
+/** A progress comment that exists on GitHub. */
+export interface PostedComment {
   readonly id: number;
   readonly body: string;
   readonly editedAt: number;
 }
 
 export interface ReportSnapshot {
-  readonly reported: Reported;
-  readonly nameOf: NonNullable<NameOf>;
-  /** Null until it was read. */
+  readonly reported: ReportedTask;
+  readonly nameOf: NonNullable<WorkerNameLookup>;
+  /** Null until the repository has been fetched. `at` is the time of the fetch. */
   readonly repository: { readonly isPrivate: boolean; readonly defaultBranch: string; readonly at: number } | null;
-  /** Whether the rest of the login's quota is left to the person. */
+  /** True if the login's API quota is so low that the remainder is reserved for the user. */
   readonly isQuotaLow: boolean;
 }
 
-/** What is known about the comment of one issue. */
+/** Cached state of an issue's progress comment. */
 export interface ReportCache {
-  /** Oldest first. Null: they must be read, because another PC may have changed them. */
-  readonly comments: readonly Shown[] | null;
-  /** The one that was just written. GitHub may not list it yet. */
-  readonly created: Shown | null;
-  /** If there is none any more, a person has deleted it. */
+  /** Oldest first. Null if the comments must be fetched, because another PC may have changed them. */
+  readonly comments: readonly PostedComment[] | null;
+  /** The comment that this PC just created. GitHub may not list it yet. */
+  readonly created: PostedComment | null;
+  /** True once a comment has been seen. If `comments` is empty later, a user has deleted the comment. */
   readonly hadComment: boolean;
-  /** GitHub does not let this login write it. */
+  /** True if GitHub does not allow this login to write the comment. */
   readonly isRefused: boolean;
   readonly writtenAt: number;
 }
 
-export const noMemory: ReportCache = {
+export const emptyReportCache: ReportCache = {
   comments: null,
   created: null,
   hadComment: false,
@@ -51,66 +51,71 @@ export type ReportAction =
 
 export type ReportStep = ReportAction | { readonly type: 'wait'; readonly ms: number } | { readonly type: 'rest' };
 
-const rest: ReportStep = { type: 'rest' };
+const idleStep: ReportStep = { type: 'rest' };
 
-/** The next step for the progress comment of an issue. Pure. */
-export function plan(
+/** Returns the next step that brings an issue's progress comment up to date. Pure. */
+export function planReportStep(
   { reported, nameOf, repository, isQuotaLow }: ReportSnapshot,
-  memory: ReportCache,
+  cache: ReportCache,
   now: number,
 ): ReportStep {
   const hasEnded = isEnded(reported.task);
-  // The result is written anyway: it comes once, and people wait for it.
-  if (memory.isRefused || (isQuotaLow && !hasEnded)) return rest;
-  if (memory.comments === null) return { type: 'read' };
-  const [comment, duplicate] = memory.comments;
-  // Another PC has written one at the same time. All keep the oldest.
+  // Write the final result even if the quota is low: it is a single write, and users are waiting for it.
+  if (cache.isRefused || (isQuotaLow && !hasEnded)) return idleStep;
+  if (cache.comments === null) return { type: 'read' };
+  const [comment, duplicate] = cache.comments;
+  // Two PCs created a comment concurrently. Every PC keeps the oldest comment.
   if (duplicate !== undefined) return { type: 'remove', id: duplicate.id };
-  if (comment === undefined && memory.hadComment) return rest;
-  // A later request waits for other issues. The comment says so until that work begins.
-  if (hasEnded && isBlockedComment(comment?.body) && lastChangeOf(reported) < (comment?.editedAt ?? 0)) return rest;
+  if (comment === undefined && cache.hadComment) return idleStep;
+  // A newer request is blocked by other issues. Keep the "blocked" text until its work starts.
+  if (hasEnded && isBlockedComment(comment?.body) && lastChangeTimeOf(reported) < (comment?.editedAt ?? 0))
+    return idleStep;
   if (repository === null) return { type: 'read-repository' };
-  const text = progressText(reported, repository.isPrivate ? nameOf : null, repository.defaultBranch);
+  const text = formatProgress(reported, repository.isPrivate ? nameOf : null, repository.defaultBranch);
   const body = `${progressMarker}\n${text}`;
-  if (comment?.body === body) return rest;
-  if (now < memory.writtenAt + pauseMs) return { type: 'wait', ms: memory.writtenAt + pauseMs - now };
-  // It may have become public.
-  if (repository.isPrivate && now - repository.at > pauseMs) return { type: 'read-repository' };
+  if (comment?.body === body) return idleStep;
+  if (now < cache.writtenAt + minWriteIntervalMs)
+    return { type: 'wait', ms: cache.writtenAt + minWriteIntervalMs - now };
+  // Refetch the repository before writing PC names: it may have become public.
+  if (repository.isPrivate && now - repository.at > minWriteIntervalMs) return { type: 'read-repository' };
   return comment === undefined ? { type: 'create', body } : { type: 'edit', id: comment.id, body };
 }
 
-export function afterRead(memory: ReportCache, listed: readonly Shown[]): ReportCache {
-  const { created } = memory;
-  const comments = created === null || listed.some(({ id }) => id === created.id) ? listed : [...listed, created];
-  return { ...memory, comments, created: null, hadComment: memory.hadComment || comments.length > 0 };
+export function afterRead(cache: ReportCache, listedComments: readonly PostedComment[]): ReportCache {
+  const { created } = cache;
+  const comments =
+    created === null || listedComments.some(({ id }) => id === created.id)
+      ? listedComments
+      : [...listedComments, created];
+  return { ...cache, comments, created: null, hadComment: cache.hadComment || comments.length > 0 };
 }
 
-export const afterCreate = (memory: ReportCache, created: Shown): ReportCache => ({
-  ...memory,
+export const afterCreate = (cache: ReportCache, created: PostedComment): ReportCache => ({
+  ...cache,
   comments: null,
   created,
   writtenAt: created.editedAt,
 });
 
-export const afterEdit = (memory: ReportCache, edited: Shown): ReportCache => ({
-  ...memory,
-  comments: memory.comments && [edited],
-  writtenAt: edited.editedAt,
+export const afterEdit = (cache: ReportCache, editedComment: PostedComment): ReportCache => ({
+  ...cache,
+  comments: cache.comments && [editedComment],
+  writtenAt: editedComment.editedAt,
 });
 
-export const afterRemove = (memory: ReportCache, removed: number): ReportCache => ({
-  ...memory,
-  comments: memory.comments?.filter(({ id }) => id !== removed) ?? null,
+export const afterRemove = (cache: ReportCache, removedId: number): ReportCache => ({
+  ...cache,
+  comments: cache.comments?.filter(({ id }) => id !== removedId) ?? null,
 });
 
-/** A write may have been carried out although it failed, so the comments are read again. */
-export const afterFailure = (memory: ReportCache, isRefused: boolean): ReportCache => ({
-  ...memory,
+/** Invalidates the cached comments: a write that reported a failure may still have been applied. */
+export const afterFailure = (cache: ReportCache, isRefused: boolean): ReportCache => ({
+  ...cache,
   comments: null,
   isRefused,
 });
 
-export const lastChangeOf = ({ task }: Pick<Reported, 'task'>): number =>
+export const lastChangeTimeOf = ({ task }: Pick<ReportedTask, 'task'>): number =>
   Math.max(
     Date.parse(task.createdAt),
     ...task.attempts.map(({ startedAt, endedAt }) => Date.parse(endedAt ?? startedAt)),

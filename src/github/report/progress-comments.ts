@@ -1,9 +1,9 @@
 import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
-import { issueIn } from '../../protocol/values/task-key.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
-import { unlessMissing } from '../api/answers.ts';
+import { nullIfNotFound } from '../api/answers.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { GitHub, RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
@@ -16,152 +16,169 @@ import {
   afterFailure,
   afterRead,
   afterRemove,
-  lastChangeOf,
-  noMemory,
-  plan,
+  emptyReportCache,
+  lastChangeTimeOf,
+  type PostedComment,
+  planReportStep,
   type ReportAction,
   type ReportCache,
   type ReportSnapshot,
   type ReportStep,
-  type Shown,
 } from './plan.ts';
-import type { Reported } from './progress-text.ts';
-
-/** A PC that has just started knows older tasks as they were before. In this time, the other PCs tell it the news. */
-const catchUpMs = 20_000;
-/** Older results are skipped: the previous poller has reported them. */
-const recentMs = 24 * 3_600_000;
-/** If an issue is forgotten, its comment is looked up again. */
-const issuesKept = 5_000;
-/** For more issues than this, the list of the repository's comments is cheaper than one request each. */
-const mostSingleReads = 3;
-
-interface Tracked {
-  readonly repository: RepositoryName;
-  readonly issue: number;
-  wanted: Pick<ReportSnapshot, 'reported' | 'nameOf'>;
-  memory: ReportCache;
-  /** How many tasks with this key were known at the last report. */
-  tasks: number;
-  isBusy: boolean;
-  cancel: () => void;
-}
-
-/** `since` is when the mesh began to watch it. */
-type Watched = RepositoryName & Pick<Watch, 'since'>;
+import type { ReportedTask } from './progress-text.ts';
 
 /**
- * Keeps one comment on each issue that the mesh works on. Any PC can continue another's comment, because it is found by its
- * marker. It counts only if its author has write access, so that a stranger cannot put one there.
+ * After a restart, this PC's state of older tasks is stale. Reports on them wait this long for a sync with other PCs.
+ */
+const catchUpMs = 20_000;
+/** Results older than this are skipped: the previous poller has already reported them. */
+const maxResultAgeMs = 24 * 3_600_000;
+/** Size of the issue cache. The comment of an evicted issue is fetched again. */
+const maxTrackedIssues = 5_000;
+/** Above this number of issues, listing all comments of the repository is cheaper than one request per issue. */
+const maxSingleReads = 3;
+
+interface TrackedIssue {
+  readonly repository: RepositoryName;
+  readonly issue: number;
+  desired: Pick<ReportSnapshot, 'reported' | 'nameOf'>;
+  cache: ReportCache;
+  /** Number of tasks with this issue's key at the last report. */
+  tasks: number;
+  isBusy: boolean;
+  cancelTimer: () => void;
+}
+
+/** `since` is the time at which the mesh started watching the repository. */
+type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
+
+/**
+ * Maintains one progress comment on each issue that the mesh works on. The comment is found by its marker, so any PC
+ * can update it. Its author must be this PC's login or have write access, so that a stranger cannot plant a fake
+ * comment.
  */
 export class ProgressComments {
   readonly #github: GitHub;
   readonly #clock: Clock;
-  readonly #freeAt: () => WallMs;
+  readonly #quotaFreeAt: () => WallMs;
   readonly #startedAt: WallMs;
-  readonly #known = new Map<string, Tracked>();
+  readonly #trackedIssues = new Map<string, TrackedIssue>();
   readonly #repositories = new Map<string, ReportSnapshot['repository']>();
   #isClosed = false;
-  /** The name that this PC comments under, once it is known. */
+  /** The GitHub login that this PC comments as. Fetched lazily. */
   #login: string | null = null;
 
   /**
-   * `startedAt` is when this peer started. `freeAt` says when the mesh may use the login's quota again: the rest of it is
-   * left to the person.
+   * `startedAt` is this peer's start time. `quotaFreeAt` returns the time at which the mesh may use the login's API
+   * quota again. Until then, the remaining quota is reserved for the user.
    */
-  constructor(github: GitHub, clock: Clock, startedAt: WallMs, freeAt: () => WallMs) {
+  constructor(github: GitHub, clock: Clock, startedAt: WallMs, quotaFreeAt: () => WallMs) {
     this.#github = github;
     this.#clock = clock;
-    this.#freeAt = freeAt;
+    this.#quotaFreeAt = quotaFreeAt;
     this.#startedAt = startedAt;
   }
 
   /**
-   * Brings the comments of a repository up to date. The PC that polls the repository calls it after each poll and when a
-   * task changes. `tasks` may contain any others. A failure of GitHub only delays a comment.
+   * Updates the progress comments of a repository. The poller calls this after each poll and whenever a task changes.
+   * Tasks of other repositories are ignored. A GitHub error only delays a comment.
    */
-  async report(repository: Watched, tasks: readonly Reported[], nameOf: (peer: string) => string): Promise<void> {
-    const counts = Map.groupBy(tasks, ({ task }) => task.key);
-    const latest = latestRounds(tasks.filter((one) => this.#isOf(repository, one)));
-    const all = latest.flatMap((reported) => {
+  async report(
+    repository: WatchedRepository,
+    tasks: readonly ReportedTask[],
+    nameOf: (peer: string) => string,
+  ): Promise<void> {
+    const tasksByKey = Map.groupBy(tasks, ({ task }) => task.key);
+    const latest = latestRounds(tasks.filter((reported) => this.#shouldReport(repository, reported)));
+    const trackedIssues = latest.flatMap((reported) => {
       const { key } = reported.task;
-      const issue = issueIn(key);
-      if (issue === null || this.#mayBeOutdated(reported)) return [];
-      const wanted = { reported, nameOf };
-      const fresh = { repository, issue: issue.number, wanted, memory: noMemory, tasks: 0, isBusy: false, cancel() {} };
-      const known = this.#known.get(key) ?? fresh;
-      const count = counts.get(key)?.length ?? 0;
-      // Another PC may have written about the new task. A deleted comment belonged to the earlier one.
-      if (count > known.tasks) known.memory = { ...noMemory, writtenAt: known.memory.writtenAt };
-      if (count < known.tasks) known.memory = { ...known.memory, comments: null };
-      known.tasks = count;
-      known.wanted = wanted;
-      keepNewest(this.#known, key, known, issuesKept)?.[1].cancel();
-      return known;
+      const issue = parseIssueKey(key);
+      if (issue === null || this.#mayBeStale(reported)) return [];
+      const desired = { reported, nameOf };
+      const initial = {
+        repository,
+        issue: issue.number,
+        desired,
+        cache: emptyReportCache,
+        tasks: 0,
+        isBusy: false,
+        cancelTimer() {},
+      };
+      const tracked = this.#trackedIssues.get(key) ?? initial;
+      const count = tasksByKey.get(key)?.length ?? 0;
+      // A new task resets the cache: another PC may have commented on it, and a deletion applied only to the earlier
+      // task.
+      if (count > tracked.tasks) tracked.cache = { ...emptyReportCache, writtenAt: tracked.cache.writtenAt };
+      if (count < tracked.tasks) tracked.cache = { ...tracked.cache, comments: null };
+      tracked.tasks = count;
+      tracked.desired = desired;
+      setBounded(this.#trackedIssues, key, tracked, maxTrackedIssues)?.[1].cancelTimer();
+      return tracked;
     });
-    const unread = all.filter((known) => !known.isBusy && this.#plan(known).type === 'read');
-    if (unread.length > mostSingleReads && !(await this.#readAll(repository, unread))) return;
-    // One after the other: GitHub slows down who writes many comments at once.
-    for (const known of all) await this.#update(known);
+    const uncached = trackedIssues.filter((tracked) => !tracked.isBusy && this.#plan(tracked).type === 'read');
+    if (uncached.length > maxSingleReads && !(await this.#readAll(repository, uncached))) return;
+    // Update sequentially: GitHub throttles clients that write many comments at once.
+    for (const tracked of trackedIssues) await this.#update(tracked);
   }
 
-  /** Another PC may have changed the comments, so the next report reads them again. */
-  recheck(): void {
-    for (const known of this.#known.values()) known.memory = { ...known.memory, comments: null };
+  /** Makes the next report refetch the comments, because another PC may have changed them. */
+  invalidateCache(): void {
+    for (const tracked of this.#trackedIssues.values()) tracked.cache = { ...tracked.cache, comments: null };
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const known of this.#known.values()) known.cancel();
+    for (const tracked of this.#trackedIssues.values()) tracked.cancelTimer();
   }
 
-  #isOf(repository: Watched, { task, pull, base }: Reported): boolean {
-    if (issueIn(task.key)?.repository !== watchKeyOf(repository)) return false;
+  #shouldReport(repository: WatchedRepository, { task, pull, base }: ReportedTask): boolean {
+    if (parseIssueKey(task.key)?.repository !== watchKeyOf(repository)) return false;
     const createdAt = Date.parse(task.createdAt);
-    // A person may submit an issue just as it gets the label. There is one task then, and either can have started it.
+    // Include manually submitted tasks once the watch exists: a submit can race with the label, and both yield the same
+    // task.
     if (task.trigger === null && createdAt < repository.since) return false;
-    const isRecent = this.#clock.now() - lastChangeOf({ task }) < recentMs;
-    // The issue of a pull request that was merged into another base needs a last word.
+    const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
+    // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
     return task.state === 'open' || pull?.state === 'open' || isRecent || (base != null && this.#isJustMerged(task));
   }
 
-  #isJustMerged({ resolution }: Reported['task']): boolean {
-    return resolution?.state === 'merged' && this.#clock.now() - Date.parse(resolution.at) < recentMs;
+  #isJustMerged({ resolution }: ReportedTask['task']): boolean {
+    return resolution?.state === 'merged' && this.#clock.now() - Date.parse(resolution.at) < maxResultAgeMs;
   }
 
-  #mayBeOutdated({ task }: Reported): boolean {
+  #mayBeStale({ task }: ReportedTask): boolean {
     return Date.parse(task.createdAt) < this.#startedAt && this.#clock.now() < this.#startedAt + catchUpMs;
   }
 
-  #plan({ repository: name, wanted, memory }: Tracked): ReportStep {
+  #plan({ repository: name, desired, cache }: TrackedIssue): ReportStep {
     const now = this.#clock.now();
     const repository = this.#repositories.get(watchKeyOf(name)) ?? null;
-    return plan({ ...wanted, repository, isQuotaLow: this.#freeAt() > now }, memory, now);
+    return planReportStep({ ...desired, repository, isQuotaLow: this.#quotaFreeAt() > now }, cache, now);
   }
 
-  /** Carries out the plan until it rests. A report that comes meanwhile changes the next step. */
-  async #update(known: Tracked): Promise<void> {
-    if (known.isBusy) return;
-    known.cancel();
-    known.isBusy = true;
+  /** Runs planned steps until none is left. A concurrent `report` call changes the next step. */
+  async #update(tracked: TrackedIssue): Promise<void> {
+    if (tracked.isBusy) return;
+    tracked.cancelTimer();
+    tracked.isBusy = true;
     try {
-      for (let step = this.#plan(known); step.type !== 'rest' && !this.#isClosed; step = this.#plan(known)) {
+      for (let step = this.#plan(tracked); step.type !== 'rest' && !this.#isClosed; step = this.#plan(tracked)) {
         if (step.type === 'wait') {
-          known.cancel = this.#clock.after(step.ms, () => this.#update(known));
+          tracked.cancelTimer = this.#clock.after(step.ms, () => this.#update(tracked));
           return;
         }
-        await this.#perform(known, step);
+        await this.#perform(tracked, step);
       }
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
-      known.memory = afterFailure(known.memory, !isTransient(error) && error.code !== 'unauthorized');
+      tracked.cache = afterFailure(tracked.cache, !isTransient(error) && error.code !== 'unauthorized');
     } finally {
-      known.isBusy = false;
+      tracked.isBusy = false;
     }
   }
 
-  async #perform(known: Tracked, action: ReportAction): Promise<void> {
-    const { repository, issue } = known;
+  async #perform(tracked: TrackedIssue, action: ReportAction): Promise<void> {
+    const { repository, issue } = tracked;
     const issues = new IssueClient(this.#github.octokit, repository);
     switch (action.type) {
       case 'read-repository': {
@@ -170,69 +187,80 @@ export class ProgressComments {
         return;
       }
       case 'read': {
-        const comments = await this.#ours(await issues.comments(issue), new Writers(this.#github.octokit, repository));
-        known.memory = afterRead(known.memory, comments);
+        const comments = await this.#filterOwnComments(
+          await issues.comments(issue),
+          new Writers(this.#github.octokit, repository),
+        );
+        tracked.cache = afterRead(tracked.cache, comments);
         return;
       }
       case 'create': {
         const id = await issues.comment(issue, action.body);
-        known.memory = afterCreate(known.memory, { id, body: action.body, editedAt: this.#clock.now() });
+        tracked.cache = afterCreate(tracked.cache, { id, body: action.body, editedAt: this.#clock.now() });
         return;
       }
       case 'edit':
         await issues.edit(action.id, action.body);
-        known.memory = afterEdit(known.memory, { id: action.id, body: action.body, editedAt: this.#clock.now() });
+        tracked.cache = afterEdit(tracked.cache, { id: action.id, body: action.body, editedAt: this.#clock.now() });
         return;
       case 'remove':
-        await unlessMissing(issues.remove(action.id));
-        known.memory = afterRemove(known.memory, action.id);
+        await nullIfNotFound(issues.remove(action.id));
+        tracked.cache = afterRemove(tracked.cache, action.id);
     }
   }
 
-  /** Finds the comments of many issues at once, and leaves the rest unread. Returns false if GitHub fails for now. */
-  async #readAll(repository: RepositoryName, unread: readonly Tracked[]): Promise<boolean> {
-    const since = Math.min(...unread.map(({ wanted }) => Date.parse(wanted.reported.task.createdAt)));
+  /**
+   * Fetches the comments of many issues in bulk. Issues without a match stay uncached. Returns false on a transient
+   * GitHub error.
+   */
+  async #readAll(repository: RepositoryName, uncached: readonly TrackedIssue[]): Promise<boolean> {
+    const since = Math.min(...uncached.map(({ desired }) => Date.parse(desired.reported.task.createdAt)));
     const writers = new Writers(this.#github.octokit, repository);
-    for (const known of unread) known.isBusy = true;
+    for (const tracked of uncached) tracked.isBusy = true;
     try {
-      const found = await new IssueClient(this.#github.octokit, repository).commentsSince(since, unread.length);
-      for (const known of unread) {
-        const comments = await this.#ours(found.get(known.issue) ?? [], writers);
-        if (comments.length > 0) known.memory = afterRead(known.memory, comments);
+      const commentsByIssue = await new IssueClient(this.#github.octokit, repository).commentsSince(
+        since,
+        uncached.length,
+      );
+      for (const tracked of uncached) {
+        const comments = await this.#filterOwnComments(commentsByIssue.get(tracked.issue) ?? [], writers);
+        if (comments.length > 0) tracked.cache = afterRead(tracked.cache, comments);
       }
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
       return !isTransient(error);
     } finally {
-      for (const known of unread) known.isBusy = false;
+      for (const tracked of uncached) tracked.isBusy = false;
     }
   }
 
-  /** The progress comments of the mesh among these, oldest first. */
-  async #ours(comments: readonly Comment[], writers: Writers): Promise<readonly Shown[]> {
-    const ours: Shown[] = [];
+  /** Returns the mesh's own progress comments, oldest first. */
+  async #filterOwnComments(comments: readonly Comment[], writers: Writers): Promise<readonly PostedComment[]> {
+    const ownComments: PostedComment[] = [];
     for (const { id, body, user, author_association, updated_at } of comments) {
       if (!isProgressComment(body)) continue;
       this.#login ??= await this.#github.login();
-      const isOurs = user?.login === this.#login || (await writers.has(user?.login ?? null, author_association));
-      if (isOurs) ours.push({ id, body: body ?? '', editedAt: Date.parse(updated_at) });
+      const isTrustedAuthor =
+        user?.login === this.#login || (await writers.has(user?.login ?? null, author_association));
+      if (isTrustedAuthor) ownComments.push({ id, body: body ?? '', editedAt: Date.parse(updated_at) });
     }
-    return ours.sort((a, b) => a.id - b.id);
+    return ownComments.sort((a, b) => a.id - b.id);
   }
 }
 
 /**
- * The latest round of each issue. A duplicate that gave way is not a round. If both sides of a network cut have ended a
- * task, the one that is done counts.
+ * Returns the latest round of each issue, ignoring tasks marked as duplicates. If both sides of a network partition
+ * ended the same round, the task in state `done` wins.
  */
-function latestRounds(tasks: readonly Reported[]): readonly Reported[] {
-  const latest = new Map<string, Reported>();
-  for (const one of tasks) {
-    const { key, round, duplicateOf } = one.task;
-    const other = latest.get(key)?.task;
-    const isLater = other === undefined || other.round < round;
-    if (duplicateOf === null && (isLater || (other.round === round && other.state !== 'done'))) latest.set(key, one);
+function latestRounds(tasks: readonly ReportedTask[]): readonly ReportedTask[] {
+  const latest = new Map<string, ReportedTask>();
+  for (const reported of tasks) {
+    const { key, round, duplicateOf } = reported.task;
+    const current = latest.get(key)?.task;
+    const isLater = current === undefined || current.round < round;
+    if (duplicateOf === null && (isLater || (current.round === round && current.state !== 'done')))
+      latest.set(key, reported);
   }
   return [...latest.values()];
 }

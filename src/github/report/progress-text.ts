@@ -1,116 +1,119 @@
 import { oneLine } from '../../base/lines.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import { modelsText } from '../../facts/task-text.ts';
-import { usdText } from '../../protocol/values/money.ts';
-import { type PullEvent, pullIn } from '../../protocol/values/task-key.ts';
-import type { PullFacts } from '../../protocol/watch.ts';
-import { summaryText } from '../text/summary.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
+import type { PullRequestStatus } from '../../protocol/watch.ts';
+import { sanitizeSummary } from '../text/summary.ts';
 
-/** What the progress comment shows. */
-export interface Reported {
-  /** Without what changes every second: its progress. */
+/** The data that a progress comment shows. */
+export interface ReportedTask {
+  /** Excludes the task's live progress, which changes every second. */
   readonly task: TaskJson;
-  /** The state of its pull request; null if it has none, or if no peer has read it yet. */
-  readonly pull: Pick<PullFacts, 'state' | 'isStopped'> | null;
-  /** The follow-ups that failed on its pull request. */
+  /** State of the task's pull request. Null if there is none, or if no peer has fetched it yet. */
+  readonly pull: Pick<PullRequestStatus, 'state' | 'isStopped'> | null;
+  /** Follow-up tasks of the pull request that failed. */
   readonly failed: readonly TaskJson[];
-  /** Where its pull request goes. Absent or null: to the default branch. */
+  /** Base branch of the pull request. Absent or null means the default branch. */
   readonly base?: string | null;
 }
 
-/** Null in public repositories, where the comment must not reveal the names of a person's PCs. */
-export type NameOf = ((peer: string) => string) | null;
+/** Maps a peer id to its PC name. Null in public repositories, where the comment must not reveal PC names. */
+export type WorkerNameLookup = ((peer: string) => string) | null;
 
-/** What the progress comment says, in Markdown. It changes only when the task's state does. Pure. */
-export function progressText(reported: Reported, nameOf: NameOf, defaultBranch?: string): string {
+/** Formats the progress comment as Markdown. The text changes only when the task's state changes. Pure. */
+export function formatProgress(reported: ReportedTask, nameOf: WorkerNameLookup, defaultBranch?: string): string {
   const { id, attempt, costUsd, result } = reported.task;
   const models = modelsText(reported.task);
-  const about = [
+  const details = [
     `task \`${id.slice(0, 8)}\``,
     ...(attempt > 1 ? [`${attempt} attempts`] : []),
-    ...(models === null ? [] : [plain(models)]),
-    ...(costUsd ? [usdText(costUsd)] : []),
+    ...(models === null ? [] : [sanitizeLine(models)]),
+    ...(costUsd ? [formatUsd(costUsd)] : []),
   ];
-  const failures = reported.failed.map((task) => `\n\n**issue-mesh** ${failureText(task, result?.branch ?? '')}`);
-  return `**issue-mesh** ${stateText(reported, nameOf)}${leftOpenText(reported, defaultBranch)}\n\n<sub>${about.join(', ')}</sub>${failures.join('')}`;
+  const failures = reported.failed.map(
+    (task) => `\n\n**issue-mesh** ${formatFollowUpFailure(task, result?.branch ?? '')}`,
+  );
+  return `**issue-mesh** ${formatState(reported, nameOf)}${formatLeftOpenNotice(reported, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
 }
 
-function leftOpenText({ pull, base = null }: Reported, defaultBranch?: string): string {
+function formatLeftOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
   if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
   return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. GitHub closes an issue only for a merge into the default branch, so close this one when you are ready. Issues that it blocks do not wait for that.`;
 }
 
-function stateText({ task, pull }: Reported, nameOf: NameOf): string {
-  const where = nameOf === null || task.worker === null ? '' : ` on ${plain(nameOf(task.worker))}`;
+function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): string {
+  const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
   switch (task.state) {
     case 'open':
-      return task.waiting === null ? 'is looking for a PC.' : waitingText(task.id, task.waiting);
+      return task.waiting === null ? 'is looking for a PC.' : formatWaiting(task.id, task.waiting);
     case 'assigned':
-      return `has been working${where} since ${workingText(task)}`;
+      return `has been working${location} since ${formatWorkingSince(task)}`;
     case 'publishing':
-      return `is publishing the result${where}.`;
+      return `is publishing the result${location}.`;
     case 'newer':
       return 'is working on it with a newer version.';
     case 'done': {
-      const made = task.result?.pullRequest
+      const resultRef = task.result?.pullRequest
         ? `#${task.result.pullRequest.number}`
         : `branch \`${task.result?.branch}\``;
-      const toContinue = 'To continue it, put the label on again or comment `/peer`.';
-      const stopped = pull?.isStopped === true ? `\n\nThe work on ${made} was stopped. ${toContinue}` : '';
-      return `is done${task.result?.verified === false ? ', but its tests fail' : ''}: ${made}${stopped}`;
+      const continueHint = 'To continue it, put the label on again or comment `/peer`.';
+      const stoppedNotice = pull?.isStopped === true ? `\n\nThe work on ${resultRef} was stopped. ${continueHint}` : '';
+      return `is done${task.result?.verified === false ? ', but its tests fail' : ''}: ${resultRef}${stoppedNotice}`;
     }
     case 'failed':
       return task.question === null
-        ? `failed: ${plain(task.reason ?? '')}\n\n${againText(task)}`
-        : `asks: ${plain(task.question)}\n\nTo answer, write a comment that starts with \`/peer\`.`;
+        ? `failed: ${sanitizeLine(task.reason ?? '')}\n\n${formatRetryHint(task)}`
+        : `asks: ${sanitizeLine(task.question)}\n\nTo answer, write a comment that starts with \`/peer\`.`;
     case 'cancelled':
       return 'stopped: the task was cancelled.';
   }
 }
 
-const againText = ({ id, keptWork }: TaskJson): string =>
+const formatRetryHint = ({ id, keptWork }: TaskJson): string =>
   keptWork?.finished === true
     ? `The work is finished and saved. Once the cause is removed, \`peer retry ${id.slice(0, 8)}\` publishes it.`
     : 'To try again, put the label on again or comment `/peer`.';
 
-function workingText({ attempts, history }: TaskJson): string {
+function formatWorkingSince({ attempts, history }: TaskJson): string {
   const start = `${attempts.at(-1)?.startedAt.slice(0, 16).replace('T', ' ')} UTC.`;
   return history.some(({ event }) => event === 'note')
     ? `${start} Its agent knows what people have said since.`
     : start;
 }
 
-function waitingText(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
-  const more = `\`peer task ${id.slice(0, 8)}\` says why`;
-  if (waiting.type === 'unreachable') return `waits until more PCs are on: ${more}.`;
-  const causes = waiting.declined.map(({ why }) => why);
-  const lacking = causes.find((why) => why.code === 'requires');
-  const offering = lacking === undefined ? '' : ` that offers ${lacking.missing.join(', ')}`;
-  // A peer names any other cause only if it has all required specialties.
-  const suitable = causes.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
-  if (suitable.length === 0 && lacking !== undefined) return `waits for a PC${offering}.`;
-  if (suitable.length > 0 && suitable.every(({ code }) => code === 'busy')) return `waits for a free PC${offering}.`;
-  return `waits, because no PC can take it now: ${more}.`;
+function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
+  const detailsHint = `\`peer task ${id.slice(0, 8)}\` says why`;
+  if (waiting.type === 'unreachable') return `waits until more PCs are on: ${detailsHint}.`;
+  const reasons = waiting.declined.map(({ why }) => why);
+  const unmetRequirement = reasons.find((why) => why.code === 'requires');
+  const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
+  // A peer declines for any other reason only if it has all required specialties.
+  const qualifiedPeerReasons = reasons.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
+  if (qualifiedPeerReasons.length === 0 && unmetRequirement !== undefined) return `waits for a PC${requirementText}.`;
+  if (qualifiedPeerReasons.length > 0 && qualifiedPeerReasons.every(({ code }) => code === 'busy'))
+    return `waits for a free PC${requirementText}.`;
+  return `waits, because no PC can take it now: ${detailsHint}.`;
 }
 
-const aims: Readonly<Record<PullEvent['need'], string>> = {
+const followUpGoals: Readonly<Record<PullEvent['need'], string>> = {
   review: 'answer the review of',
   checks: 'fix the checks of',
   conflict: 'resolve the conflicts of',
 };
 
-/** `branch` is that of the pull request. */
-function failureText({ id, key, question, reason }: TaskJson, branch: string): string {
-  const pull = pullIn(key);
+/** Describes a failed follow-up. `branch` is the head branch of the pull request. */
+function formatFollowUpFailure({ id, key, question, reason }: TaskJson, branch: string): string {
+  const pull = parsePullKey(key);
   if (pull === null) return '';
   const { number, event } = pull;
-  const short = id.slice(0, 8);
+  const shortId = id.slice(0, 8);
   if (question !== null)
-    return `asks about #${number}: ${plain(question)}\n\nTo answer, run \`peer answer ${short} TEXT\`.`;
-  const byHand = event.need === 'review' ? 'write another review' : `push your own commit to \`${branch}\``;
-  return `could not ${aims[event.need]} #${number}: ${plain(reason ?? '')}\n\nTo try again, run \`peer retry ${short}\`. Or ${byHand}.`;
+    return `asks about #${number}: ${sanitizeLine(question)}\n\nTo answer, run \`peer answer ${shortId} TEXT\`.`;
+  const manualAlternative = event.need === 'review' ? 'write another review' : `push your own commit to \`${branch}\``;
+  return `could not ${followUpGoals[event.need]} #${number}: ${sanitizeLine(reason ?? '')}\n\nTo try again, run \`peer retry ${shortId}\`. Or ${manualAlternative}.`;
 }
 
-/** Text that GitHub does not act on. */
-const plain = (text: string): string => summaryText(oneLine(text, 1_000)).replaceAll('\n', ' ');
+/** Sanitizes text into a single line without mentions, links or markup. */
+const sanitizeLine = (text: string): string => sanitizeSummary(oneLine(text, 1_000)).replaceAll('\n', ' ');

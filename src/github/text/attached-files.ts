@@ -1,12 +1,12 @@
 /**
- * The address in a link to a file that somebody has attached, such as a log. Addresses from before 2024 contain the
- * repository: `https://github.com/acme/widgets/files/1/crash.log`.
+ * Matches the URL in a link to an attached file, such as a log. URLs from before 2024 contain the repository:
+ * `https://github.com/acme/widgets/files/1/crash.log`.
  */
-const addresses =
+const fileUrlPattern =
   /(?<=\]\(|<)https?:\/\/[^\s()<>/]+\/(?:user-attachments|[\w.-]+\/[\w.-]+)\/files\/\d+\/[^\s()<>/]+(?=[)>])/g;
 
-/** The addresses of the files in a task's text, without repetitions. */
-export const filesIn = (text: string): readonly string[] => [...new Set(text.match(addresses))];
+/** Returns the distinct URLs of the attached files in a task's text. */
+export const findFileUrls = (text: string): readonly string[] => [...new Set(text.match(fileUrlPattern))];
 
-export const replaceFiles = (text: string, textFor: (address: string) => string): string =>
-  text.replaceAll(addresses, textFor);
+export const replaceFileUrls = (text: string, replacer: (url: string) => string): string =>
+  text.replaceAll(fileUrlPattern, replacer);

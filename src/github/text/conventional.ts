@@ -1,8 +1,9 @@
 /** `fix: …`, `feat(parser)!: …`: https://www.conventionalcommits.org */
-const conventional = /^(?:build|chore|ci|docs|feat|fix|perf|refactor|revert|style|test)(?:\([^()]{1,50}\))?!?: \S/;
+const conventionalPattern =
+  /^(?:build|chore|ci|docs|feat|fix|perf|refactor|revert|style|test)(?:\([^()]{1,50}\))?!?: \S/;
 
-/** The kind of change, by words in an issue's labels or at the start of its title. */
-const kinds: readonly (readonly [kind: string, label: RegExp, start: RegExp])[] = [
+/** Patterns that infer the commit type from an issue's labels or from the start of its title. */
+const commitTypes: readonly (readonly [kind: string, label: RegExp, start: RegExp])[] = [
   ['fix', /\b(?:bug|defect|regression)\b/i, /^(?:fix|correct|repair|bug)\b/i],
   ['docs', /\b(?:docs?|documentation)\b/i, /^(?:document|docs?)\b/i],
   ['test', /\btests?\b/i, /^tests?\b/i],
@@ -11,21 +12,21 @@ const kinds: readonly (readonly [kind: string, label: RegExp, start: RegExp])[] 
   ['feat', /\b(?:feature|enhancement)\b/i, /^(?:add|allow|support|implement|introduce|create|feature)\b/i],
 ];
 
-export const isConventional = (title: string): boolean => conventional.test(title);
+export const isConventional = (title: string): boolean => conventionalPattern.test(title);
 
-/** The title with the kind of change before it. `labels` are those of the issue. */
-export function conventionalTitle(title: string, labels: readonly string[]): string {
+/** Prefixes an issue title with a Conventional Commits type. `labels` are the issue's labels. */
+export function toConventionalTitle(title: string, labels: readonly string[]): string {
   if (isConventional(title)) return title;
-  // `[Bug]: The door squeaks` and `Bug: the door squeaks` name the kind themselves.
-  const [prefix = '', named] = /^\s*(?:\[([a-z ]{1,20})\]:?|([a-z ]{1,20}):)\s+/i.exec(title) ?? [];
+  // Titles such as `[Bug]: Login fails` and `Bug: login fails` already state their type.
+  const [prefix = '', statedType] = /^\s*(?:\[([a-z ]{1,20})\]:?|([a-z ]{1,20}):)\s+/i.exec(title) ?? [];
   const text = title.slice(prefix.length).trim() || title;
-  const kind = kindOf(text, named === undefined ? [...labels, prefix] : [named, ...labels]);
-  const change = kind === 'fix' ? text.replace(/^fix(?:e[sd])?\s+(?=\S)/i, '') : text;
-  return `${kind}: ${change.replace(/^[A-Z](?=[a-z]*(?:\s|$))/, (first) => first.toLowerCase())}`;
+  const commitType = inferCommitType(text, statedType === undefined ? [...labels, prefix] : [statedType, ...labels]);
+  const description = commitType === 'fix' ? text.replace(/^fix(?:e[sd])?\s+(?=\S)/i, '') : text;
+  return `${commitType}: ${description.replace(/^[A-Z](?=[a-z]*(?:\s|$))/, (letter) => letter.toLowerCase())}`;
 }
 
-function kindOf(text: string, labels: readonly string[]): string {
-  const [byLabel] = kinds.find(([, label]) => labels.some((one) => label.test(one))) ?? [];
-  const [byStart] = kinds.find(([, , start]) => start.test(text)) ?? [];
-  return byLabel ?? byStart ?? 'fix';
+function inferCommitType(text: string, labels: readonly string[]): string {
+  const [byLabel] = commitTypes.find(([, label]) => labels.some((name) => label.test(name))) ?? [];
+  const [byTitle] = commitTypes.find(([, , start]) => start.test(text)) ?? [];
+  return byLabel ?? byTitle ?? 'fix';
 }

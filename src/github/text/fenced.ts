@@ -1,5 +1,8 @@
 import { clip } from '../../base/lines.ts';
 
-/** A code block. GitHub ignores mentions in it, and the text cannot end it. */
-export const fenced = (text: string, maxLength = 20_000): string =>
+/**
+ * Wraps text in a fenced code block, where GitHub ignores mentions. Fences in the text are replaced, so it cannot break
+ * out.
+ */
+export const toCodeBlock = (text: string, maxLength = 20_000): string =>
   `\`\`\`text\n${clip(text.replaceAll('```', "'''"), maxLength)}\n\`\`\``;

@@ -1,7 +1,8 @@
 /**
- * TeX commands that show their arguments. Others can hide text, for example `\phantom`, `\color`, `\label` and macros.
+ * Allowlist of TeX commands that render their arguments. Other commands can hide text, for example `\phantom`,
+ * `\color`, `\label` and macros.
  */
-const visible = new Set(
+const safeCommands = new Set(
   [
     'alpha beta gamma delta epsilon varepsilon zeta eta theta vartheta iota kappa lambda mu nu xi pi rho sigma tau',
     'upsilon phi varphi chi psi omega Gamma Delta Theta Lambda Xi Pi Sigma Upsilon Phi Psi Omega',
@@ -16,68 +17,74 @@ const visible = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-/** The longest formula, in characters. Without a limit, a text full of nested ones would take too long. */
-const maxFormula = 5_000;
+/** Maximum formula length in characters. Without a limit, deeply nested formulas would take too long to scan. */
+const maxFormulaLength = 5_000;
 
 /**
- * Replaces each `$…$` and `$$…$$` that may contain text which GitHub does not show. The text may have placeholders;
- * `sourceOf` returns a part of it without them.
+ * Replaces each `$…$` and `$$…$$` formula that may contain text that GitHub does not render. `text` may contain
+ * placeholders; `expandPlaceholders` resolves them in a substring.
  */
-export function withoutHidingFormulas(text: string, replacement: string, sourceOf: (part: string) => string): string {
-  let written = '';
+export function replaceUnsafeFormulas(
+  text: string,
+  replacement: string,
+  expandPlaceholders: (part: string) => string,
+): string {
+  let output = '';
   let from = 0;
-  const closings = { $: closingsOf(text, '$'), $$: closingsOf(text, '$$') };
-  // Each `$` may begin a formula, even one that seems to end another: GitHub may pair them differently.
-  for (let at = text.indexOf('$'); at >= 0; at = text.indexOf('$', Math.max(at + 1, from))) {
-    const end = endOfFormula(text, at, closings);
-    if (end === null || !canHide(sourceOf(text.slice(at, end)))) continue;
-    written += text.slice(from, at) + replacement;
+  const closingIndexes = { $: pairDelimiters(text, '$'), $$: pairDelimiters(text, '$$') };
+  // Treat every `$` as a possible opener, even if it seems to close a formula: GitHub may pair the delimiters
+  // differently.
+  for (let index = text.indexOf('$'); index >= 0; index = text.indexOf('$', Math.max(index + 1, from))) {
+    const end = findFormulaEnd(text, index, closingIndexes);
+    if (end === null || !canHideText(expandPlaceholders(text.slice(index, end)))) continue;
+    output += text.slice(from, index) + replacement;
     from = end;
   }
-  return written + text.slice(from);
+  return output + text.slice(from);
 }
+
+/** Whether the formula can hide text in a comment (`%`), an HTML entity, or a command that is not in `safeCommands`. */
+const canHideText = (formula: string): boolean =>
+  /%|&#?\w+;|\\[^a-z,;:{}#&_$|\\\s]/i.test(formula) ||
+  [...formula.matchAll(/\\([a-z]+)/gi)].some(([, name = '']) => !safeCommands.has(name));
 
 /**
- * Whether the formula may hide text: in a comment (`%`), as an HTML entity, or with a command that is not `visible`.
+ * Returns the end index of the formula that begins at `start`, or null if none does. A `$` inside braces does not end a
+ * formula.
  */
-const canHide = (formula: string): boolean =>
-  /%|&#?\w+;|\\[^a-z,;:{}#&_$|\\\s]/i.test(formula) ||
-  [...formula.matchAll(/\\([a-z]+)/gi)].some(([, name = '']) => !visible.has(name));
-
-/** The end of the formula that may begin here, or null. Within braces, a `$` does not end it. */
-function endOfFormula(text: string, start: number, closings: Closings): number | null {
-  const mark = text.startsWith('$$', start) ? '$$' : '$';
-  const from = start + mark.length;
+function findFormulaEnd(text: string, start: number, closingIndexes: ClosingIndexes): number | null {
+  const delimiter = text.startsWith('$$', start) ? '$$' : '$';
+  const from = start + delimiter.length;
   // `$5 or $6` is not a formula, because there is a space before the second `$`.
-  const isSpace = (at: number): boolean => mark === '$' && /^\s*$/.test(text.charAt(at));
+  const isSpace = (index: number): boolean => delimiter === '$' && /^\s*$/.test(text.charAt(index));
   if (isSpace(from)) return null;
-  const at = closings[mark].get(start) ?? Number.POSITIVE_INFINITY;
-  if (at < from + maxFormula) return isSpace(at - 1) ? null : at + mark.length;
-  // The braces are not balanced, so they do not count.
-  const end = text.indexOf(mark, from);
-  return end < 0 ? null : end + mark.length;
+  const index = closingIndexes[delimiter].get(start) ?? Number.POSITIVE_INFINITY;
+  if (index < from + maxFormulaLength) return isSpace(index - 1) ? null : index + delimiter.length;
+  // The braces are unbalanced, so ignore them.
+  const end = text.indexOf(delimiter, from);
+  return end < 0 ? null : end + delimiter.length;
 }
 
-/** For the position of each mark, that of the next one which is not within further braces. */
-type Closings = Readonly<Record<'$' | '$$', ReadonlyMap<number, number>>>;
+/** Maps the index of each delimiter to the index of the next delimiter that is not nested in deeper braces. */
+type ClosingIndexes = Readonly<Record<'$' | '$$', ReadonlyMap<number, number>>>;
 
-/** Reads the text only once: somebody may have filled it with `${`. */
-function closingsOf(text: string, mark: string): ReadonlyMap<number, number> {
-  const closings = new Map<number, number>();
-  /** The marks that are not closed yet, each with the number of braces around it. That never falls along the list. */
-  const open: { readonly start: number; readonly depth: number }[] = [];
+/** Pairs the delimiters in a single pass, because hostile text may be full of `${`. */
+function pairDelimiters(text: string, delimiter: string): ReadonlyMap<number, number> {
+  const closingIndexes = new Map<number, number>();
+  /** Stack of unclosed delimiters with their brace depth. The depth never decreases towards the top. */
+  const unclosed: { readonly start: number; readonly depth: number }[] = [];
   let depth = 0;
-  for (let at = 0; at < text.length; at += 1) {
-    const start = at - mark.length;
-    if (start >= 0 && text.startsWith(mark, start)) open.push({ start, depth });
-    if (text[at] === '{') depth += 1;
-    else if (text[at] === '}') depth -= 1;
-    else if (text.startsWith(mark, at)) {
-      for (let last = open.at(-1); last !== undefined && last.depth >= depth; last = open.at(-1)) {
-        closings.set(last.start, at);
-        open.pop();
+  for (let index = 0; index < text.length; index += 1) {
+    const start = index - delimiter.length;
+    if (start >= 0 && text.startsWith(delimiter, start)) unclosed.push({ start, depth });
+    if (text[index] === '{') depth += 1;
+    else if (text[index] === '}') depth -= 1;
+    else if (text.startsWith(delimiter, index)) {
+      for (let top = unclosed.at(-1); top !== undefined && top.depth >= depth; top = unclosed.at(-1)) {
+        closingIndexes.set(top.start, index);
+        unclosed.pop();
       }
     }
   }
-  return closings;
+  return closingIndexes;
 }

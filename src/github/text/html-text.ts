@@ -1,120 +1,127 @@
-/** Elements whose content people do not see: GitHub removes them, or browsers do not show them. */
+/** Elements whose content is invisible: either GitHub strips them or browsers do not render them. */
 const hiddenElements = new Set([
   ...['script', 'style', 'template', 'head', 'title', 'textarea', 'iframe', 'noembed', 'noframes', 'noscript'],
   ...['plaintext', 'xmp', 'svg', 'math', 'object', 'audio', 'video', 'canvas', 'select', 'datalist', 'rp'],
 ]);
-/** Browsers hide what follows these, even without an end. */
-const hidingWithoutEnd = new Set(['audio', 'video', 'object', 'template']);
+/** Elements that hide all following content in a browser if their closing tag is missing. */
+const hidingWhenUnclosed = new Set(['audio', 'video', 'object', 'template']);
 
-/** GitHub shows these tags as text: "Disallowed Raw HTML" in the specification of GitHub Flavored Markdown. */
-const shownTag = /<\/?(?:title|style|xmp|iframe|noembed|noframes|script|plaintext)(?=[ \t\n\v\f\r]|\/?>)/iy;
+/** GitHub renders these tags as text. See "Disallowed Raw HTML" in the GitHub Flavored Markdown specification. */
+const literalTagPattern = /<\/?(?:title|style|xmp|iframe|noembed|noframes|script|plaintext)(?=[ \t\n\v\f\r]|\/?>)/iy;
 
-/** What hides the text at the current position. */
-type Cover =
+/** The construct that hides the text at the current position. */
+type HiddenRegion =
   | { readonly type: 'comment' }
   | { readonly type: 'element'; readonly name: string }
-  /** The value of an attribute, up to this quote. */
+  /** An attribute value, which ends at `quote`. */
   | { readonly type: 'value'; readonly quote: string };
 
 /**
- * Reads the HTML in a Markdown text piece by piece, and returns only what people see of it. A comment or element may
- * begin in one piece and end in another. The Markdown between the pieces is then hidden too.
+ * Extracts the visible text from the HTML fragments of a Markdown document, one fragment at a time. A comment or
+ * element may span several fragments, and then also hides the Markdown between them.
  */
-export class HtmlText {
-  readonly #image: (address: string) => string;
-  /** The names of all elements that end somewhere in the text. */
-  readonly #ended: ReadonlySet<string>;
-  #cover: Cover | null = null;
+export class HtmlTextExtractor {
+  readonly #renderImage: (url: string) => string;
+  /** Names of the elements that have a closing tag anywhere in the document. */
+  readonly #closedElements: ReadonlySet<string>;
+  #hiddenRegion: HiddenRegion | null = null;
 
-  constructor(markdown: string, image: (address: string) => string) {
-    this.#image = image;
-    this.#ended = new Set([...markdown.matchAll(/<\/([a-z]+)/gi)].map(([, name = '']) => name.toLowerCase()));
+  constructor(markdown: string, renderImage: (url: string) => string) {
+    this.#renderImage = renderImage;
+    this.#closedElements = new Set([...markdown.matchAll(/<\/([a-z]+)/gi)].map(([, name = '']) => name.toLowerCase()));
   }
 
   get isHidden(): boolean {
-    return this.#cover !== null;
+    return this.#hiddenRegion !== null;
   }
 
   read(html: string): string {
-    let shown = '';
-    let at = this.#uncovered(html, 0);
-    while (at < html.length) {
-      const next = html.indexOf('<', at);
-      if (next < 0) return shown + html.slice(at);
+    let visibleText = '';
+    let index = this.#skipHidden(html, 0);
+    while (index < html.length) {
+      const next = html.indexOf('<', index);
+      if (next < 0) return visibleText + html.slice(index);
       const [text, end] = this.#readMarkup(html, next);
-      shown += html.slice(at, next) + text;
-      at = this.#uncovered(html, end);
+      visibleText += html.slice(index, next) + text;
+      index = this.#skipHidden(html, end);
     }
-    return shown;
+    return visibleText;
   }
 
-  /** The first visible position from `at` on, or the end of the piece. */
-  #uncovered(html: string, at: number): number {
-    const cover = this.#cover;
-    if (cover === null) return at;
-    const end = endOf(cover, html, at);
+  /** Returns the first visible index at or after `index`, or the length of the fragment. */
+  #skipHidden(html: string, index: number): number {
+    const region = this.#hiddenRegion;
+    if (region === null) return index;
+    const end = findRegionEnd(region, html, index);
     if (end === null) return html.length;
-    this.#cover = null;
-    return cover.type === 'value' ? this.#uncovered(html, this.#endOfTag(html, end)) : end;
+    this.#hiddenRegion = null;
+    return region.type === 'value' ? this.#skipHidden(html, this.#findTagEnd(html, end)) : end;
   }
 
-  #readMarkup(html: string, at: number): readonly [text: string, end: number] {
-    const [start] = markupStart(html, at);
-    shownTag.lastIndex = at;
-    if (start === undefined || shownTag.test(html)) return ['<', at + 1];
+  #readMarkup(html: string, index: number): readonly [text: string, end: number] {
+    const [start] = matchMarkupStart(html, index);
+    literalTagPattern.lastIndex = index;
+    if (start === undefined || literalTagPattern.test(html)) return ['<', index + 1];
     if (start === '<!--') {
-      const [empty = ''] = /^<!---?>/.exec(html.slice(at, at + 5)) ?? [];
-      if (empty === '') this.#cover = { type: 'comment' };
-      return ['', at + (empty.length || start.length)];
+      const [emptyComment = ''] = /^<!---?>/.exec(html.slice(index, index + 5)) ?? [];
+      if (emptyComment === '') this.#hiddenRegion = { type: 'comment' };
+      return ['', index + (emptyComment.length || start.length)];
     }
-    const end = this.#endOfTag(html, at + start.length);
+    const end = this.#findTagEnd(html, index + start.length);
     const name = start.slice(1).toLowerCase();
     if (hiddenElements.has(name)) {
-      // In `the <select> is empty`, a person only names the element.
-      const isWhole = at === 0 && end === html.length;
-      if (isWhole && !this.#ended.has(name) && !hidingWithoutEnd.has(name)) return [`<${name}>`, end];
-      this.#cover ??= { type: 'element', name };
+      // A lone unclosed tag, as in `the <select> is empty`, only mentions the element. Keep it as text.
+      const isWholeFragment = index === 0 && end === html.length;
+      if (isWholeFragment && !this.#closedElements.has(name) && !hidingWhenUnclosed.has(name))
+        return [`<${name}>`, end];
+      this.#hiddenRegion ??= { type: 'element', name };
     }
-    return [name === 'br' ? '\n' : name === 'img' ? this.#image(sourceIn(html.slice(at, end))) : '', end];
+    return [
+      name === 'br' ? '\n' : name === 'img' ? this.#renderImage(parseSrcAttribute(html.slice(index, end))) : '',
+      end,
+    ];
   }
 
-  /** A tag without an end hides the rest of the piece. If a quote is open, it also hides what follows. */
-  #endOfTag(html: string, from: number): number {
-    for (let at = from; at < html.length; at += 1) {
-      const character = html[at] ?? '';
-      if (character === '>') return at + 1;
+  /**
+   * Returns the index after the tag. An unterminated tag hides the rest of the fragment. An unclosed quote also hides
+   * later fragments.
+   */
+  #findTagEnd(html: string, from: number): number {
+    for (let index = from; index < html.length; index += 1) {
+      const character = html[index] ?? '';
+      if (character === '>') return index + 1;
       if (character !== '"' && character !== "'") continue;
-      const quote = html.indexOf(character, at + 1);
+      const quote = html.indexOf(character, index + 1);
       if (quote < 0) {
-        this.#cover = { type: 'value', quote: character };
+        this.#hiddenRegion = { type: 'value', quote: character };
         return html.length;
       }
-      at = quote;
+      index = quote;
     }
     return html.length;
   }
 }
 
-function sourceIn(tag: string): string {
+function parseSrcAttribute(tag: string): string {
   const [, ...values] = /\ssrc\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"'>]+))/i.exec(tag) ?? [];
   return values.find((value) => value !== undefined) ?? '';
 }
 
-/** Matches `<!--`, `<div`, `</div`, `<!doctype` or `<?xml`. Empty if the `<` is plain text. */
-function markupStart(html: string, at: number): readonly string[] {
+/** Matches `<!--`, `<div`, `</div`, `<!doctype` or `<?xml`. Returns an empty array if the `<` is plain text. */
+function matchMarkupStart(html: string, index: number): readonly string[] {
   const start = /<(?:!--|\/?[a-z][^\s/>]*|[!?/])/iy;
-  start.lastIndex = at;
+  start.lastIndex = index;
   return start.exec(html) ?? [];
 }
 
-/** Where the hidden text ends; null if it does not end in this piece. */
-function endOf(cover: Cover, html: string, from: number): number | null {
+/** Returns the index at which the hidden region ends, or null if it continues past this fragment. */
+function findRegionEnd(region: HiddenRegion, html: string, from: number): number | null {
   const pattern =
-    cover.type === 'comment'
+    region.type === 'comment'
       ? /--!?>/g
-      : cover.type === 'value'
-        ? new RegExp(cover.quote, 'g')
-        : new RegExp(`(?=</${cover.name}[\\s/>])`, 'gi');
+      : region.type === 'value'
+        ? new RegExp(region.quote, 'g')
+        : new RegExp(`(?=</${region.name}[\\s/>])`, 'gi');
   pattern.lastIndex = from;
   return pattern.exec(html) === null ? null : pattern.lastIndex;
 }

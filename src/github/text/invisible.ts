@@ -1,23 +1,25 @@
 /**
- * Characters that are not shown, but that a program reads: zero-width and bidirectional ones, tags, variation selectors
- * and all others that Unicode lets a font ignore.
+ * Characters that users cannot see but software still reads: zero-width and bidirectional characters, tags, variation
+ * selectors, all other default-ignorable code points, and control characters.
  */
-const invisible = String.raw`[\p{Default_Ignorable_Code_Point}\uFFF9-\uFFFB]|[\p{Cc}--[\n\t]]`;
+const invisibleCharacter = String.raw`[\p{Default_Ignorable_Code_Point}\uFFF9-\uFFFB]|[\p{Cc}--[\n\t]]`;
 
-/** Latin words need no joiners, but Persian and Hindi ones are misspelled without them. */
-const joined = String.raw`[[\p{L}\p{M}]--[\p{Script_Extensions=Latin}\p{Default_Ignorable_Code_Point}]]`;
+/** Non-Latin letters. Latin words need no joiners, but Persian and Hindi words are misspelled without them. */
+const joinableLetter = String.raw`[[\p{L}\p{M}]--[\p{Script_Extensions=Latin}\p{Default_Ignorable_Code_Point}]]`;
 
-/** Emoji such as families and flags, and a single joiner between two letters. They contain invisible characters. */
-const visible = String.raw`\p{RGI_Emoji}|(?<=${joined})\p{Join_Control}(?=${joined})`;
+/**
+ * Legitimate uses of invisible characters: emoji such as families and flags, and a single joiner between two letters.
+ */
+const allowedSequence = String.raw`\p{RGI_Emoji}|(?<=${joinableLetter})\p{Join_Control}(?=${joinableLetter})`;
 
-/** Built when the first text needs it, because that takes 20 ms, which `peer submit` would wait for. */
-let parts: RegExp | null = null;
+/** Compiled lazily: compiling takes 20 ms, which would slow down `peer submit`. */
+let pattern: RegExp | null = null;
 
-/** Printable ASCII contains none of these characters. */
-const plain = /^[\n\t -~]*$/;
+/** Fast path: printable ASCII contains no invisible characters. */
+const printableAscii = /^[\n\t -~]*$/;
 
-export function withoutInvisible(text: string): string {
-  if (plain.test(text)) return text;
-  parts ??= new RegExp(`(${visible})|${invisible}`, 'gv');
-  return text.replaceAll(parts, (_, kept: string = '') => kept);
+export function stripInvisible(text: string): string {
+  if (printableAscii.test(text)) return text;
+  pattern ??= new RegExp(`(${allowedSequence})|${invisibleCharacter}`, 'gv');
+  return text.replaceAll(pattern, (_, allowed: string = '') => allowed);
 }

@@ -1,22 +1,22 @@
-/** GitHub stores pictures that people paste into a text under a random id. Those from before 2024 have other addresses. */
-const attachment =
+/** Matches the URL of a pasted image and captures its random id. Images from before 2024 use the older URL forms. */
+const imageUrlPattern =
   /(?:\/user-attachments\/assets\/|\/assets\/\d+\/|^https:\/\/user-images\.githubusercontent\.com\/\d+\/)([\da-f-]{1,60})(?:\.\w{3,4})?$/i;
 
 /**
- * Stands for a picture in the text of a task. It has the id of the picture and not its address, because an address could
- * tell an agent what no person has read.
+ * Returns the placeholder for an image in a task's text. The placeholder contains only the image id: a full URL could
+ * carry instructions to the agent that no user has seen.
  */
-export function pictureMark(address: string): string {
-  const id = attachment.exec(address)?.[1];
+export function toImagePlaceholder(url: string): string {
+  const id = imageUrlPattern.exec(url)?.[1];
   return id === undefined ? '[image]' : `[image ${id}]`;
 }
 
-const marks = /\[image ([\da-f-]{1,60})\]/gi;
+const placeholderPattern = /\[image ([\da-f-]{1,60})\]/gi;
 
-/** The ids of the pictures in a task's text, without repetitions. */
-export const picturesIn = (text: string): readonly string[] => [
-  ...new Set([...text.matchAll(marks)].flatMap(([, id]) => id ?? [])),
+/** Returns the distinct image ids in a task's text. */
+export const findImageIds = (text: string): readonly string[] => [
+  ...new Set([...text.matchAll(placeholderPattern)].flatMap(([, id]) => id ?? [])),
 ];
 
-export const replacePictures = (text: string, textFor: (id: string) => string): string =>
-  text.replaceAll(marks, (_, id: string) => textFor(id));
+export const replaceImagePlaceholders = (text: string, replacer: (id: string) => string): string =>
+  text.replaceAll(placeholderPattern, (_, id: string) => replacer(id));

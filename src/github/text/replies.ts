@@ -1,50 +1,50 @@
 import { clip, oneLine } from '../../base/lines.ts';
-import type { Source } from '../../protocol/record.ts';
+import type { TaskSource } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { summaryText } from './summary.ts';
+import { sanitizeSummary } from './summary.ts';
 
-type PullSource = Extract<Source, { type: 'pull' }>;
+type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
-const maxReply = 10_000;
-const head = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
+const maxReplyLength = 10_000;
+const replyHeaderPattern = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
 
 export interface ReviewReply {
-  /** The first comment of the review thread that gets the reply. Null: the pull request's conversation. */
+  /** Id of the first comment of the review thread to reply to. Null to reply in the pull request's conversation. */
   readonly comment: number | null;
   readonly body: string;
-  /** A hidden part of the body. It shows later that this reply was already written. */
+  /** Hidden marker in `body`, used to detect that this reply has already been posted. */
   readonly marker: string;
 }
 
-/** How an agent answers review comments at the end of its work. */
+/** Prompt text that tells an agent how to answer review comments in its final message. */
 export const replyFormat = [
   'Answer every comment: say what you changed, or why you did not. End your last message with one block for each comment,',
   'a line `REPLY <number of the comment>` and your answer below it.',
 ].join(' ');
 
-/** The same for a comment that came while the agent worked. */
-export const replyTo = (comment: number): string =>
+/** Like `replyFormat`, for a comment that arrived while the agent was working. */
+export const replyInstructionFor = (comment: number): string =>
   `end your last message with a line \`REPLY ${comment}\` and your answer below it.`;
 
-/** Splits the agent's last message into its answers to comments and the rest. */
-export function splitReplies(said: string | null): {
+/** Splits the agent's final message into a summary and its replies, keyed by comment id. */
+export function splitReplies(finalMessage: string | null): {
   readonly summary: string | null;
   readonly replies: ReadonlyMap<number, string>;
 } {
   const replies = new Map<number, string>();
   const summary: string[] = [];
-  let current: number | null = null;
-  for (const line of (said ?? '').split('\n')) {
-    const number = head.exec(line)?.[1];
-    if (number !== undefined) current = Number(number);
-    const text = number === undefined ? line : line.replace(head, '');
-    if (current === null) summary.push(text);
-    else replies.set(current, `${replies.get(current) ?? ''}${text}\n`);
+  let currentCommentId: number | null = null;
+  for (const line of (finalMessage ?? '').split('\n')) {
+    const number = replyHeaderPattern.exec(line)?.[1];
+    if (number !== undefined) currentCommentId = Number(number);
+    const text = number === undefined ? line : line.replace(replyHeaderPattern, '');
+    if (currentCommentId === null) summary.push(text);
+    else replies.set(currentCommentId, `${replies.get(currentCommentId) ?? ''}${text}\n`);
   }
   return { summary: summary.join('\n').trim() || null, replies };
 }
 
-/** What is known about the work, whatever the agent says. `files` null: unknown. */
+/** What the agent actually changed, regardless of what it claims. `files` is null if unknown. */
 export interface ChangeSummary {
   readonly commit: CommitId;
   readonly files: readonly string[] | null;
@@ -52,59 +52,64 @@ export interface ChangeSummary {
 
 const maxFiles = 5;
 
-/** The reply for an agent that has said nothing. It promises no more than what is known. */
-function changesText({ commit, files }: ChangeSummary): string {
-  const at = commit.slice(0, 7);
-  if (files === null) return `An agent worked on this in ${at}. It did not say more.`;
+/** Formats the reply for an agent that left no message. States only verified facts. */
+function formatFallbackReply({ commit, files }: ChangeSummary): string {
+  const shortCommit = commit.slice(0, 7);
+  if (files === null) return `An agent worked on this in ${shortCommit}. It did not say more.`;
   if (files.length === 0) return 'An agent worked on this and changed nothing. It did not say more.';
   const names = files.slice(0, maxFiles).map((path) => `\`${oneLine(path, 200).replaceAll('`', "'")}\``);
-  const more = files.length > maxFiles ? [`${files.length - maxFiles} more`] : [];
-  const list = [...names, ...more].join(', ').replace(/, ([^,]*)$/, ' and $1');
-  return `An agent worked on this and changed ${list} in ${at}. It did not say more.`;
+  const overflow = files.length > maxFiles ? [`${files.length - maxFiles} more`] : [];
+  const list = [...names, ...overflow].join(', ').replace(/, ([^,]*)$/, ' and $1');
+  return `An agent worked on this and changed ${list} in ${shortCommit}. It did not say more.`;
 }
 
 /**
- * One reply for each thread, and one in the conversation for each request there and each review with a text of its own. Their markers name the
- * event, so two tasks that answer the same event reply only once.
+ * Builds one reply per review thread, plus one conversation reply per requesting comment and per review that has a
+ * body. The markers contain the event, so two tasks that handle the same event reply only once.
  */
-export function repliesTo(
+export function buildReplies(
   source: Pick<PullSource, 'threads' | 'reviews' | 'comments' | 'onIssue' | 'url'>,
   { summary, replies }: ReturnType<typeof splitReplies>,
   event: string,
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
   const { threads, reviews = [], comments = [], onIssue, url } = source;
-  const pageOf = (id: number): string =>
+  const pageUrlOf = (id: number): string =>
     onIssue?.comments.includes(id) ? url.replace(/pull\/\d+$/, `issues/${onIssue.number}`) : url;
-  const textFor = (id: number): string =>
-    summaryText(clip(replies.get(id)?.trim() || summary || changesText(changes), maxReply));
-  const inThreads = threads.map((comment) => {
-    const marker = markerOf(event);
-    return { comment, marker, body: `${textFor(comment)}\n\n${marker}` };
+  const replyTextFor = (id: number): string =>
+    sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength));
+  const threadReplies = threads.map((comment) => {
+    const marker = eventMarker(event);
+    return { comment, marker, body: `${replyTextFor(comment)}\n\n${marker}` };
   });
-  const asked = [
+  const requests = [
     ...reviews.map((id) => ({ id, what: 'review', anchor: 'pullrequestreview' })),
     ...comments.map((id) => ({ id, what: 'comment', anchor: 'issuecomment' })),
   ];
-  const inConversation = asked.map(({ id, what, anchor }) => {
-    const marker = markerOf(`${event} ${what} ${id}`);
-    const about = `About [this ${what}](${pageOf(id)}#${anchor}-${id}):`;
-    return { comment: null, marker, body: `${about}\n\n${textFor(id)}\n\n${marker}` };
+  const conversationReplies = requests.map(({ id, what, anchor }) => {
+    const marker = eventMarker(`${event} ${what} ${id}`);
+    const intro = `About [this ${what}](${pageUrlOf(id)}#${anchor}-${id}):`;
+    return { comment: null, marker, body: `${intro}\n\n${replyTextFor(id)}\n\n${marker}` };
   });
-  return [...inThreads, ...inConversation];
+  return [...threadReplies, ...conversationReplies];
 }
 
-/** Hidden on GitHub. Comments with a marker are the mesh's own, whichever login wrote them. */
-const markerOf = (event: string): string => `<!-- issue-mesh: event ${event} -->`;
+/**
+ * Returns a marker that GitHub does not render. It identifies a comment as the mesh's own, regardless of which login
+ * wrote it.
+ */
+const eventMarker = (event: string): string => `<!-- issue-mesh: event ${event} -->`;
 export const isOwnComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 
-/** The same reply for the conversation of the pull request, if GitHub refuses it in its thread. */
-export function outsideThread({ comment, marker, body }: ReviewReply): ReviewReply {
-  const own = marker.replace(/ -->$/, ` thread ${comment} -->`);
-  const about = `About [this comment](#discussion_r${comment}):`;
-  return { comment: null, marker: own, body: `${about}\n\n${body.replace(marker, own)}` };
+/**
+ * Converts a thread reply into a conversation reply. This is the fallback if GitHub rejects the reply in its thread.
+ */
+export function toConversationReply({ comment, marker, body }: ReviewReply): ReviewReply {
+  const threadMarker = marker.replace(/ -->$/, ` thread ${comment} -->`);
+  const intro = `About [this comment](#discussion_r${comment}):`;
+  return { comment: null, marker: threadMarker, body: `${intro}\n\n${body.replace(marker, threadMarker)}` };
 }
 
-/** The thread that such a reply belongs to. Null for other comments. */
-export const threadAnsweredIn = (body: string): number | null =>
+/** Returns the thread id in a reply made by `toConversationReply`, or null for any other comment. */
+export const parseAnsweredThread = (body: string): number | null =>
   Number(/<!-- issue-mesh: event \S+ thread (\d+) -->/.exec(body)?.[1]) || null;

@@ -1,176 +1,181 @@
 import MarkdownIt, { type Token } from 'markdown-it';
 import footnotes from 'markdown-it-footnote';
-import { withoutHidingFormulas } from './formulas.ts';
-import { HtmlText } from './html-text.ts';
+import { replaceUnsafeFormulas } from './formulas.ts';
+import { HtmlTextExtractor } from './html-text.ts';
 
-/** How the visible parts of a text are written. */
+/** Callbacks that render each kind of visible Markdown content. */
 export interface RewriteRules {
   readonly text: (text: string) => string;
   readonly code: (code: string) => string;
-  /** `text` is already written in this style. */
-  readonly link: (text: string, address: string) => string;
+  /** `text` has already been rendered with these rules. */
+  readonly link: (text: string, url: string) => string;
   readonly heading: (text: string, level: number) => string;
-  readonly image: (address: string) => string;
-  /** Replaces a code block or formula that GitHub shows as a picture. Null keeps the source. */
-  readonly picture: string | null;
+  readonly image: (url: string) => string;
+  /** Replacement for a code block or formula that GitHub renders as a graphic. Null keeps the source. */
+  readonly graphicPlaceholder: string | null;
 }
 
-/** Languages of code blocks that GitHub shows as a picture. Parts of the source may not be visible in it. */
-const pictures = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl']);
+/** Code block languages that GitHub renders as a graphic, which may hide parts of the source. */
+const graphicLanguages = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl']);
 
-/** Deeper lists and quotes are left out, because every level adds a prefix to every line. */
+/** Lists and quotes that are nested deeper are dropped, because every level adds a prefix to every line. */
 const limits = { maxNesting: 20 };
-/** GitHub supports footnotes, but not inline ones such as `^[a note]`. */
+/** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
 const parser = new MarkdownIt({ html: true, ...limits }).use(footnotes).disable('footnote_inline');
 
 /**
- * Rewrites a Markdown text with only the known, visible parts. This leaves out everything that GitHub hides: comments,
- * attributes, titles and alternative texts of images, unused link definitions, …
+ * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
+ * attributes, image titles, alt texts and unused link definitions.
  */
-export const rewritten = (markdown: string, style: RewriteRules): string =>
-  new Writer(markdown, style).blocks().join('\n\n').trim();
+export const rewriteMarkdown = (markdown: string, rules: RewriteRules): string =>
+  new MarkdownWriter(markdown, rules).renderBlocks().join('\n\n').trim();
 
-class Writer {
+class MarkdownWriter {
   readonly #tokens: readonly Token[];
-  readonly #style: RewriteRules;
-  readonly #html: HtmlText;
-  /** The code spans of the current paragraph. Its text has placeholders for them: the index between two `mark`s. */
-  readonly #codes: string[] = [];
-  #at = 0;
+  readonly #rules: RewriteRules;
+  readonly #html: HtmlTextExtractor;
+  /**
+   * Code spans of the current paragraph. In the text, each span is replaced by its index between two
+   * `placeholderMark`s.
+   */
+  readonly #codeSpans: string[] = [];
+  #position = 0;
 
-  constructor(markdown: string, style: RewriteRules) {
+  constructor(markdown: string, rules: RewriteRules) {
     this.#tokens = parser.parse(markdown, {});
-    this.#style = style;
-    this.#html = new HtmlText(markdown, style.image);
+    this.#rules = rules;
+    this.#html = new HtmlTextExtractor(markdown, rules.image);
   }
 
-  /** The blocks up to the end of the current container. */
-  blocks(): readonly string[] {
-    const written: string[] = [];
-    for (let token = this.#next(); token !== undefined && token.nesting >= 0; token = this.#next()) {
-      const text = this.#block(token);
-      if (text.trim() !== '') written.push(text);
+  /** Renders the blocks up to the end of the current container. */
+  renderBlocks(): readonly string[] {
+    const rendered: string[] = [];
+    for (let token = this.#nextToken(); token !== undefined && token.nesting >= 0; token = this.#nextToken()) {
+      const text = this.#renderBlock(token);
+      if (text.trim() !== '') rendered.push(text);
     }
-    return written;
+    return rendered;
   }
 
-  #next(): Token | undefined {
-    this.#at += 1;
-    return this.#tokens[this.#at - 1];
+  #nextToken(): Token | undefined {
+    this.#position += 1;
+    return this.#tokens[this.#position - 1];
   }
 
-  #block(token: Token): string {
+  #renderBlock(token: Token): string {
     const { type, content } = token;
     switch (type) {
       case 'inline':
-        return this.#inline(token.children ?? []);
+        return this.#renderInline(token.children ?? []);
       case 'heading_open':
-        return this.#style.heading(this.blocks().join(' '), Number(token.tag.slice(1)));
+        return this.#rules.heading(this.renderBlocks().join(' '), Number(token.tag.slice(1)));
       case 'fence':
       case 'code_block':
-        return this.#html.isHidden ? '' : this.#codeBlock(content, token.info);
+        return this.#html.isHidden ? '' : this.#renderCodeBlock(content, token.info);
       case 'html_block':
-        return this.#withoutHidingFormulas(this.#style.text(this.#html.read(content).trim()));
+        return this.#replaceUnsafeFormulas(this.#rules.text(this.#html.read(content).trim()));
       case 'hr':
         return '---';
       case 'blockquote_open':
-        return prefixed(this.blocks().join('\n\n'), '> ', '> ');
+        return prefixLines(this.renderBlocks().join('\n\n'), '> ', '> ');
       case 'bullet_list_open':
       case 'ordered_list_open':
-        return this.#list();
+        return this.#renderList();
       case 'list_item_open':
-        return this.#listItem(token);
+        return this.#renderListItem(token);
       case 'tr_open':
-        return `| ${this.blocks().join(' | ')} |`;
+        return `| ${this.renderBlocks().join(' | ')} |`;
       case 'thead_open':
-        return this.#tableHead();
+        return this.#renderTableHead();
       case 'th_open':
       case 'td_open':
-        // An empty cell must not disappear, or the next one would take its place.
-        return this.blocks().join(' ').replaceAll('|', '\\|').replaceAll('\n', ' ') || '\u00A0';
+        // Keep an empty cell, or the following cells would shift left.
+        return this.renderBlocks().join(' ').replaceAll('|', '\\|').replaceAll('\n', ' ') || '\u00A0';
       case 'tbody_open':
       case 'table_open':
-        return this.blocks().join('\n');
+        return this.renderBlocks().join('\n');
       case 'footnote_open':
-        return prefixed(this.blocks().join('\n\n'), `[^${footnoteOf(token)}]: `, '    ');
+        return prefixLines(this.renderBlocks().join('\n\n'), `[^${footnoteNumberOf(token)}]: `, '    ');
       default:
-        return token.nesting === 1 ? this.blocks().join('\n\n') : '';
+        return token.nesting === 1 ? this.renderBlocks().join('\n\n') : '';
     }
   }
 
-  #codeBlock(content: string, info: string): string {
-    const fence = '`'.repeat(Math.max(3, 1 + longestRun(content)));
-    // The language sets the colours, but people see neither its name nor what follows it.
+  #renderCodeBlock(content: string, info: string): string {
+    const fence = '`'.repeat(Math.max(3, 1 + longestBacktickRun(content)));
+    // The info string is invisible on GitHub and could carry hidden text. Keep only a short language name.
     const [language = ''] = /^[\w+#.-]{1,20}(?=\s|$)/.exec(info.trim()) ?? [];
-    const isPicture = pictures.has(language.toLowerCase());
-    if (isPicture && this.#style.picture !== null) return this.#style.picture;
-    // A `suggestion` without a line deletes lines, and one with an empty line does not.
-    const lines = content === '' ? '' : `${this.#style.code(content.replace(/\n$/, ''))}\n`;
-    return `${fence}${isPicture ? '' : language}\n${lines}${fence}`;
+    const isGraphic = graphicLanguages.has(language.toLowerCase());
+    if (isGraphic && this.#rules.graphicPlaceholder !== null) return this.#rules.graphicPlaceholder;
+    // Keep an empty block distinct from a block with one empty line: an empty `suggestion` deletes lines.
+    const lines = content === '' ? '' : `${this.#rules.code(content.replace(/\n$/, ''))}\n`;
+    return `${fence}${isGraphic ? '' : language}\n${lines}${fence}`;
   }
 
-  #list(): string {
-    const isTight = this.#tokens[this.#at + 1]?.hidden === true;
-    return this.blocks().join(isTight ? '\n' : '\n\n');
+  #renderList(): string {
+    const isTight = this.#tokens[this.#position + 1]?.hidden === true;
+    return this.renderBlocks().join(isTight ? '\n' : '\n\n');
   }
 
-  #listItem({ info, markup }: Token): string {
-    const isTight = this.#tokens[this.#at]?.hidden === true;
+  #renderListItem({ info, markup }: Token): string {
+    const isTight = this.#tokens[this.#position]?.hidden === true;
     const marker = info === '' ? `${markup} ` : `${info}${markup} `;
-    return prefixed(this.blocks().join(isTight ? '\n' : '\n\n'), marker, ' '.repeat(marker.length));
+    return prefixLines(this.renderBlocks().join(isTight ? '\n' : '\n\n'), marker, ' '.repeat(marker.length));
   }
 
-  #tableHead(): string {
-    const row = this.blocks().join('\n');
+  #renderTableHead(): string {
+    const row = this.renderBlocks().join('\n');
     const columns = row.match(/(?<!\\)\|/g)?.length ?? 2;
     return `${row}\n|${' --- |'.repeat(columns - 1)}`;
   }
 
-  #inline(tokens: readonly Token[]): string {
+  #renderInline(tokens: readonly Token[]): string {
     /** A stack: the text of the paragraph, then the text of each open link. */
     const texts = [''];
-    const addresses: string[] = [];
-    const add = (text: string): void => void texts.push((texts.pop() ?? '') + text);
+    const urls: string[] = [];
+    const append = (text: string): void => void texts.push((texts.pop() ?? '') + text);
     for (const token of tokens) {
       if (token.type === 'link_open') {
-        addresses.push(String(token.attrGet('href') ?? ''));
+        urls.push(String(token.attrGet('href') ?? ''));
         texts.push('');
       } else if (token.type === 'link_close') {
         const text = texts.pop() ?? '';
-        const address = addresses.pop() ?? '';
-        if (text.trim() !== '') add(this.#style.link(text, address));
-      } else add(this.#span(token));
+        const url = urls.pop() ?? '';
+        if (text.trim() !== '') append(this.#rules.link(text, url));
+      } else append(this.#renderSpan(token));
     }
-    return this.#withoutHidingFormulas(texts.join(''));
+    return this.#replaceUnsafeFormulas(texts.join(''));
   }
 
-  /** Also puts the code spans back. They are left out until now, because a `$` in code does not begin a formula. */
-  #withoutHidingFormulas(text: string): string {
-    const codes = this.#codes.splice(0);
-    const withCode = (part: string): string =>
+  /** Also restores the code spans. They are placeholders until now, because a `$` in code does not start a formula. */
+  #replaceUnsafeFormulas(text: string): string {
+    const codeSpans = this.#codeSpans.splice(0);
+    const restoreCodeSpans = (part: string): string =>
       part
-        .split(mark)
-        .map((piece, i) => (i % 2 === 0 ? piece : codes[Number(piece)]))
+        .split(placeholderMark)
+        .map((piece, i) => (i % 2 === 0 ? piece : codeSpans[Number(piece)]))
         .join('');
-    const { picture } = this.#style;
-    return withCode(picture === null ? text : withoutHidingFormulas(text, picture, withCode));
+    const { graphicPlaceholder } = this.#rules;
+    return restoreCodeSpans(
+      graphicPlaceholder === null ? text : replaceUnsafeFormulas(text, graphicPlaceholder, restoreCodeSpans),
+    );
   }
 
-  #span(token: Token): string {
-    if (token.type === 'html_inline') return this.#style.text(this.#html.read(token.content));
+  #renderSpan(token: Token): string {
+    if (token.type === 'html_inline') return this.#rules.text(this.#html.read(token.content));
     if (this.#html.isHidden) return '';
     switch (token.type) {
       case 'text':
-        return this.#style.text(token.content);
+        return this.#rules.text(token.content);
       case 'code_inline':
-        return `${mark}${this.#codes.push(codeSpan(this.#style.code(token.content))) - 1}${mark}`;
+        return `${placeholderMark}${this.#codeSpans.push(toCodeSpan(this.#rules.code(token.content))) - 1}${placeholderMark}`;
       case 'softbreak':
       case 'hardbreak':
         return '\n';
       case 'image':
-        return this.#style.text(this.#style.image(String(token.attrGet('src') ?? '')));
+        return this.#rules.text(this.#rules.image(String(token.attrGet('src') ?? '')));
       case 'footnote_ref':
-        return `[^${footnoteOf(token)}]`;
+        return `[^${footnoteNumberOf(token)}]`;
       default:
         // `*`, `**` and `~~`
         return token.nesting === 0 ? '' : token.markup;
@@ -178,23 +183,26 @@ class Writer {
   }
 }
 
-/** Cannot occur in the text, because the parser replaces this character. */
-const mark = '\0';
+/** NUL cannot occur in the text, because the parser replaces it. */
+const placeholderMark = '\0';
 
-const footnoteOf = ({ meta }: Token): number => 1 + Number((meta as { readonly id: number }).id);
+const footnoteNumberOf = ({ meta }: Token): number => 1 + Number((meta as { readonly id: number }).id);
 
-const longestRun = (text: string): number => Math.max(0, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
+const longestBacktickRun = (text: string): number =>
+  Math.max(0, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
 
-function codeSpan(code: string): string {
-  const ticks = '`'.repeat(1 + longestRun(code));
-  const room = code.startsWith('`') || code.endsWith('`') ? ' ' : '';
-  return `${ticks}${room}${code}${room}${ticks}`;
+function toCodeSpan(code: string): string {
+  const ticks = '`'.repeat(1 + longestBacktickRun(code));
+  const padding = code.startsWith('`') || code.endsWith('`') ? ' ' : '';
+  return `${ticks}${padding}${code}${padding}${ticks}`;
 }
 
-const prefixed = (text: string, first: string, others: string): string =>
+const prefixLines = (text: string, firstPrefix: string, continuationPrefix: string): string =>
   text.trim() === ''
     ? ''
     : text
         .split('\n')
-        .map((line, i) => (i === 0 ? first : line === '' ? others.trimEnd() : others) + line)
+        .map(
+          (line, i) => (i === 0 ? firstPrefix : line === '' ? continuationPrefix.trimEnd() : continuationPrefix) + line,
+        )
         .join('\n');

@@ -1,34 +1,36 @@
 import { z } from 'zod';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 
-/** An account on GitHub. */
 export interface Account {
   readonly login: string;
   readonly id: number;
   readonly isBot: boolean;
 }
 
-interface Common {
-  /** Stays the same if the event is read again. */
+interface BaseEvent {
+  /** Stable across repeated reads of the same event. */
   readonly id: string;
   readonly issue: number;
-  /** Whether it is a pull request. */
+  /** Set if `issue` is the number of a pull request. */
   readonly isPull?: true;
-  /** Null for a deleted account. */
+  /** The actor. Null for a deleted account. */
   readonly by: Account | null;
-  /** The time by GitHub's clock. */
+  /** Event time according to GitHub's clock. */
   readonly at: WallMs;
 }
 
-/** Something that happened to an issue or a pull request, from a poll or a webhook. */
+/** An event on an issue or pull request, normalized from a poll or a webhook. */
 export type IssueEvent =
-  | (Common & { readonly type: 'labeled' | 'unlabeled'; readonly label: string })
-  | (Common & { readonly type: 'closed' })
-  | (Common & {
+  | (BaseEvent & { readonly type: 'labeled' | 'unlabeled'; readonly label: string })
+  | (BaseEvent & { readonly type: 'closed' })
+  | (BaseEvent & {
       readonly type: 'comment';
       readonly comment: number;
       readonly body: string;
-      /** The text before an edit. Null for a new comment, and in a poll, which does not show it. */
+      /**
+       * The body before an edit. Null for a new comment, and for a polled comment, because the API omits the previous
+       * body.
+       */
       readonly before: string | null;
     });
 
@@ -47,7 +49,7 @@ export const listedEventSchema = z.object({
 });
 export type ListedEvent = z.infer<typeof listedEventSchema>;
 
-/** An item of `GET /repos/{owner}/{repo}/issues/comments`, and the comment of a webhook. */
+/** An item of `GET /repos/{owner}/{repo}/issues/comments`, or the comment in a webhook payload. */
 export const commentSchema = z.object({
   id: z.int().positive(),
   user: accountSchema.nullish(),
@@ -59,18 +61,18 @@ export const commentSchema = z.object({
 });
 export type WatchedComment = z.infer<typeof commentSchema>;
 
-const accountOf = (account: z.infer<typeof accountSchema> | null | undefined): Account | null =>
+const toAccount = (account: z.infer<typeof accountSchema> | null | undefined): Account | null =>
   account == null
     ? null
     : { login: account.login, id: account.id, isBot: account.type !== 'User' || account.login.endsWith('[bot]') };
 
 const isIssue = (issue: z.infer<typeof issueSchema>): boolean => issue.pull_request == null;
 
-/** Null if the event does not matter. */
+/** Converts a polled event. Returns null if it is irrelevant to the mesh. */
 export function fromListedEvent({ id, event, actor, created_at: at, label, issue }: ListedEvent): IssueEvent | null {
   if (issue == null) return null;
-  const isPull = isIssue(issue) ? {} : ({ isPull: true } as const);
-  const common = { id: `event ${id}`, issue: issue.number, by: accountOf(actor), at, ...isPull };
+  const pullFlag = isIssue(issue) ? {} : ({ isPull: true } as const);
+  const common = { id: `event ${id}`, issue: issue.number, by: toAccount(actor), at, ...pullFlag };
   if ((event === 'closed' || event === 'converted_to_discussion') && isIssue(issue))
     return { ...common, type: 'closed' };
   if ((event !== 'labeled' && event !== 'unlabeled') || label?.name == null) return null;
@@ -78,17 +80,18 @@ export function fromListedEvent({ id, event, actor, created_at: at, label, issue
 }
 
 /**
- * Null if the address is unknown. A poll does not show what an edit changed, so the whole text gets the time at
- * which the comment was created. An edit therefore starts nothing if the issue has had a task since then.
+ * Converts a polled comment. Returns null if its URL has an unknown format. A poll does not show what an edit changed,
+ * so the event gets the comment's creation time. An edit therefore starts no work if the issue has had a task since
+ * that time.
  */
 export function fromComment(comment: WatchedComment): IssueEvent | null {
   const [, kind, number] = /\/(issues|pull)\/(\d+)#[^/]*$/.exec(comment.html_url) ?? [];
   if (number === undefined) return null;
-  const event = commentEvent(comment, Number(number), comment.created_at, null);
+  const event = toCommentEvent(comment, Number(number), comment.created_at, null);
   return kind === 'pull' ? { ...event, isPull: true } : event;
 }
 
-const commentEvent = (
+const toCommentEvent = (
   { id, user, body, updated_at }: WatchedComment,
   issue: number,
   at: WallMs,
@@ -97,7 +100,7 @@ const commentEvent = (
   type: 'comment',
   id: `comment ${id} ${updated_at}`,
   issue,
-  by: accountOf(user),
+  by: toAccount(user),
   at,
   comment: id,
   body: body ?? '',
@@ -106,7 +109,7 @@ const commentEvent = (
 
 const repositorySchema = z.object({ id: z.int(), name: z.string(), owner: z.object({ login: z.string() }) });
 
-/** The webhooks `issues` and `issue_comment`, as far as they can start or stop work. */
+/** The `issues` and `issue_comment` webhook payloads that can start or stop work. */
 const payloadSchema = z.union([
   z.object({
     action: z.enum(['labeled', 'unlabeled']),
@@ -130,40 +133,40 @@ const payloadSchema = z.union([
   }),
 ]);
 
-export interface Delivery {
+export interface WebhookDelivery {
   readonly owner: string;
   readonly name: string;
   /** The repository's id. */
   readonly id: number;
-  /** Null if it takes more than the event to know what to do. The poller then looks at once. */
+  /** Null if the payload alone is not enough to decide what to do. The watcher then polls right away. */
   readonly event: IssueEvent | null;
 }
 
-/** Fields that only webhooks about a pull request, its reviews or its checks have. */
-const aboutPull = ['pull_request', 'review', 'check_suite', 'check_run', 'workflow_run'];
+/** Payload fields that only webhooks about a pull request, its reviews or its checks contain. */
+const pullPayloadFields = ['pull_request', 'review', 'check_suite', 'check_run', 'workflow_run'];
 
-/** What happens to an issue that is no longer in its repository. */
-const gone = ['deleted', 'transferred'];
+/** Webhook actions that remove an issue from its repository. */
+const issueRemovalActions = ['deleted', 'transferred'];
 
-const otherSchema = z.looseObject({ repository: repositorySchema, action: z.string().optional() });
+const genericPayloadSchema = z.looseObject({ repository: repositorySchema, action: z.string().optional() });
 
-/** Reads the payload of a webhook. Null if it does not matter to the mesh. */
-export function fromWebhook(payload: unknown): Delivery | null {
+/** Parses a webhook payload. Returns null if it is irrelevant to the mesh. */
+export function fromWebhook(payload: unknown): WebhookDelivery | null {
   const parsed = payloadSchema.safeParse(payload);
   if (!parsed.success) {
-    const { data } = otherSchema.safeParse(payload);
+    const { data } = genericPayloadSchema.safeParse(payload);
     if (data === undefined) return null;
-    const isGone = 'issue' in data && gone.includes(data.action ?? '');
-    if (!isGone && !aboutPull.some((name) => name in data)) return null;
-    return { ...placeOf(data.repository), event: null };
+    const isIssueRemoved = 'issue' in data && issueRemovalActions.includes(data.action ?? '');
+    if (!isIssueRemoved && !pullPayloadFields.some((name) => name in data)) return null;
+    return { ...toRepositoryRef(data.repository), event: null };
   }
   const { data } = parsed;
-  const place = placeOf(data.repository);
-  if (!isIssue(data.issue)) return { ...place, event: null };
-  return { ...place, event: 'comment' in data ? commentOf(data) : changeOf(data) };
+  const repository = toRepositoryRef(data.repository);
+  if (!isIssue(data.issue)) return { ...repository, event: null };
+  return { ...repository, event: 'comment' in data ? fromCommentPayload(data) : fromIssuePayload(data) };
 }
 
-const placeOf = ({ id, name, owner }: z.infer<typeof repositorySchema>): Omit<Delivery, 'event'> => ({
+const toRepositoryRef = ({ id, name, owner }: z.infer<typeof repositorySchema>): Omit<WebhookDelivery, 'event'> => ({
   owner: owner.login,
   name,
   id,
@@ -171,17 +174,17 @@ const placeOf = ({ id, name, owner }: z.infer<typeof repositorySchema>): Omit<De
 
 type Payload = z.infer<typeof payloadSchema>;
 
-function changeOf(payload: Exclude<Payload, { comment: unknown }>): IssueEvent {
+function fromIssuePayload(payload: Exclude<Payload, { comment: unknown }>): IssueEvent {
   const { action, issue, sender } = payload;
   const id = `${action} ${issue.number} ${issue.updated_at}`;
-  const common = { id, issue: issue.number, by: accountOf(sender), at: issue.updated_at };
+  const common = { id, issue: issue.number, by: toAccount(sender), at: issue.updated_at };
   return payload.action === 'closed'
     ? { ...common, type: 'closed' }
     : { ...common, type: payload.action, label: payload.label.name };
 }
 
-function commentOf({ action, issue, comment, changes }: Extract<Payload, { comment: unknown }>): IssueEvent {
+function fromCommentPayload({ action, issue, comment, changes }: Extract<Payload, { comment: unknown }>): IssueEvent {
   const isEdit = action === 'edited';
   const at = isEdit ? comment.updated_at : comment.created_at;
-  return commentEvent(comment, issue.number, at, isEdit ? (changes?.body?.from ?? comment.body ?? '') : null);
+  return toCommentEvent(comment, issue.number, at, isEdit ? (changes?.body?.from ?? comment.body ?? '') : null);
 }

@@ -3,135 +3,136 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { Permission } from '../api/writers.ts';
-import { refusalOf } from '../who-may-start.ts';
-import { answerTo } from './answer.ts';
+import { findRefusalReason } from '../who-may-start.ts';
+import { replyToUnactionable } from './answer.ts';
 import type { IssueEvent } from './events.ts';
 import type { TriggerHistory } from './history.ts';
 import {
-  asAnswer,
+  clarifyIfAnswer,
   type IssueRound,
   isDuringWork,
   isUnhandled,
-  latestOfEach,
+  latestPerIssue,
   pullStoppedAt,
   relevantSince,
   type TriggerEvent,
-  triggerIn,
+  toTrigger,
 } from './triggers.ts';
 
-/** What `handleEvents` needs to know and do for one watched repository. The asynchronous methods throw ForgeError. */
+/** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
   readonly watch: Watch;
   readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
   now(): WallMs;
   isSpecialty(name: string): boolean;
-  /** All tasks of the issue. */
+  /** Returns all tasks of the issue. */
   rounds(issue: number): readonly IssueRound[];
   permission(login: string): Promise<Permission>;
-  /** Whether other issues must be closed first. If so, says it on the issue. */
+  /** Whether other issues must be closed first. If so, also posts a comment about that on the issue. */
   isBlocked(issue: number): Promise<boolean>;
-  /** Whether so many tasks are open that no other can start. */
+  /** Whether the limit of open tasks has been reached. */
   isFull(): boolean;
-  /** Handles the issue's events again at the next look. */
+  /** Defers the issue's events to the next poll. */
   postpone(issue: number): void;
-  /** Starts work on the issue. Returns why it cannot start, or null. */
+  /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
   start(trigger: TriggerEvent): Promise<string | null>;
-  /** The tasks on a pull request, whose agents hear what people write there. Absent: those of the issue hear it. */
+  /** Returns the follow-up tasks of a pull request, whose agents receive its comments. If absent, `rounds` is used. */
   readonly followUps?: (pull: number) => readonly IssueRound[];
-  /** Passes the comment on to the agent that works now. If none does, the words start other work later. */
-  say(trigger: TriggerEvent): Promise<void>;
+  /** Sends the comment as a note to the running agent. If no agent is running, the comment starts other work later. */
+  sendNote(trigger: TriggerEvent): Promise<void>;
   /** Cancels the issue's open task. */
   stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolved(issue: number): Promise<boolean>;
   /** Whether the pull request was open at this time. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
-  /** Replies to the trigger's comment, but only once. */
+  /** Replies to the trigger's comment at most once. */
   answer(trigger: TriggerEvent, text: string): Promise<void>;
-  /** Shows the person on GitHub whether the trigger was accepted. Never throws. */
+  /** Adds a reaction on GitHub that shows whether the trigger was accepted. Never throws. */
   react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
-  /** Tells the owner of the mesh. */
-  tell(trigger: TriggerEvent, refusal: string | null): void;
+  /** Notifies the owner of the mesh. `refusal` is null if the trigger was accepted. */
+  notify(trigger: TriggerEvent, refusal: string | null): void;
 }
 
 /**
- * Starts and stops work as the events ask for. Handling an event again does no harm. Returns false if GitHub did not
- * answer. All events must then be handled again.
+ * Starts and stops work as the events request. Idempotent. Returns false on a transient GitHub error, in which case the
+ * caller must retry all events.
  */
 export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
   const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
-  const answerFor = (trigger: TriggerEvent): string | null =>
-    answerTo(trigger, context.rounds(trigger.issue), context.now());
-  const isOpen = (trigger: TriggerEvent): boolean =>
-    isUnhandled(trigger, context.rounds(trigger.issue)) || answerFor(trigger) !== null;
+  const replyFor = (trigger: TriggerEvent): string | null =>
+    replyToUnactionable(trigger, context.rounds(trigger.issue), context.now());
+  const needsAction = (trigger: TriggerEvent): boolean =>
+    isUnhandled(trigger, context.rounds(trigger.issue)) || replyFor(trigger) !== null;
   const triggers = events
-    .flatMap((event) => triggerIn(event, watch, context.isSpecialty) ?? [])
-    .map((trigger) => asAnswer(trigger, context.rounds(trigger.issue)));
-  const issues = new Set(triggers.filter(isOpen).map(({ issue }) => issue));
-  const allowed: TriggerEvent[] = [];
-  // Include triggers that were handled before. For example, putting a label back cancels its removal.
+    .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
+    .map((trigger) => clarifyIfAnswer(trigger, context.rounds(trigger.issue)));
+  const issues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
+  const authorized: TriggerEvent[] = [];
+  // Include triggers that were already handled. For example, re-adding a label cancels its removal.
   const relevant = triggers.filter(({ issue }) => issues.has(issue));
-  const isChecked = await all(relevant, async (trigger) => {
+  const allChecked = await tryEach(relevant, async (trigger) => {
     const { by, event, issue } = trigger;
     if (event === 'closed') {
-      // The right to close an issue includes ending its work. A solved issue may still have other work.
-      if (!(await context.isSolved(issue))) allowed.push(trigger);
+      // Anyone who may close an issue may also stop its work. Skip issues closed by the mesh's own merge: they may have
+      // other tasks.
+      if (!(await context.isSolved(issue))) authorized.push(trigger);
       return;
     }
-    const refusal = refusalOf(by, by === null || by.isBot ? null : await context.permission(by.login), watch);
-    if (refusal === null) allowed.push(trigger);
-    else if (trigger.type === 'stop' || isOpen(trigger)) await refuse(context, trigger, refusal);
+    const refusal = findRefusalReason(by, by === null || by.isBot ? null : await context.permission(by.login), watch);
+    if (refusal === null) authorized.push(trigger);
+    else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
   });
-  // The latest allowed trigger decides, and it may be among those that could not be checked.
-  if (!isChecked) return false;
-  const clear = allowed.filter(({ isVague }) => !isVague);
-  for (const trigger of clear) context.history.add(trigger);
-  const isDone = await all(latestOfEach(clear), (trigger) => carryOut(context, trigger));
-  const isAnswered = await all(latestOfEach(allowed), async (trigger) => {
-    const answer = answerFor(trigger);
-    if (answer !== null) await context.answer(trigger, answer);
+  // The latest authorized trigger wins. Give up for now, because it may be one whose permission check failed.
+  if (!allChecked) return false;
+  const unambiguous = authorized.filter(({ isVague }) => !isVague);
+  for (const trigger of unambiguous) context.history.add(trigger);
+  const allApplied = await tryEach(latestPerIssue(unambiguous), (trigger) => applyTrigger(context, trigger));
+  const allAnswered = await tryEach(latestPerIssue(authorized), async (trigger) => {
+    const reply = replyFor(trigger);
+    if (reply !== null) await context.answer(trigger, reply);
   });
-  const hearing = context.followUps ?? context.rounds;
-  const late = triggers.filter((trigger) => isDuringWork(trigger, hearing(trigger.issue)));
-  const isSeen = await all(late, async (trigger) => {
+  const recipientsOf = context.followUps ?? context.rounds;
+  const noteTriggers = triggers.filter((trigger) => isDuringWork(trigger, recipientsOf(trigger.issue)));
+  const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
     const { by } = trigger;
     const permission = by === null || by.isBot ? null : await context.permission(by.login);
-    if (refusalOf(by, permission, watch) !== null) return;
-    await context.say(trigger);
+    if (findRefusalReason(by, permission, watch) !== null) return;
+    await context.sendNote(trigger);
     await context.react(trigger, true);
   });
-  return isDone && isAnswered && isSeen;
+  return allApplied && allAnswered && allNotesSent;
 }
 
-async function carryOut(context: EventContext, trigger: TriggerEvent): Promise<void> {
+async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {
   // Another event may have started a task in the meantime.
   if (!isUnhandled(trigger, context.rounds(trigger.issue))) return;
   const mustWait = (): boolean => trigger.type === 'start' && context.isFull();
   if (mustWait()) return context.postpone(trigger.issue);
-  const refusal = await act(context, trigger);
-  // Another task may have been the last one that could start.
+  const refusal = await startOrStop(context, trigger);
+  // Another task may have taken the last free slot in the meantime.
   if (refusal !== null && mustWait()) return context.postpone(trigger.issue);
   if (refusal !== null) return refuse(context, trigger, refusal);
-  context.tell(trigger, null);
+  context.notify(trigger, null);
   if (trigger.event !== 'closed') await context.react(trigger, true);
 }
 
-/** Starts or stops the work. Returns why that is not possible, or null. */
-async function act(context: EventContext, trigger: TriggerEvent): Promise<string | null> {
+/** Starts or stops the work. Returns null on success, or the reason for the refusal. */
+async function startOrStop(context: EventContext, trigger: TriggerEvent): Promise<string | null> {
   if (trigger.type === 'stop') {
     await context.stop(trigger);
     return null;
   }
-  if (await endsStop(context, trigger)) return null;
+  if (await resumesStoppedPull(context, trigger)) return null;
   // `/peer` on a blocked issue overrides the block.
   return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
 }
 
 /**
- * Whether the trigger only asks to continue the work on an open pull request. It must not start a new task, which would
- * open another pull request.
+ * Whether the trigger only resumes stopped work on an open pull request. In that case no new task may start, because it
+ * would open a second pull request.
  */
-async function endsStop(
+async function resumesStoppedPull(
   { history, rounds, wasOpen }: EventContext,
   { issue, at, isPlain }: TriggerEvent,
 ): Promise<boolean> {
@@ -142,20 +143,23 @@ async function endsStop(
 }
 
 async function refuse(context: EventContext, trigger: TriggerEvent, refusal: string): Promise<void> {
-  context.tell(trigger, refusal);
+  context.notify(trigger, refusal);
   await context.react(trigger, false);
 }
 
-/** Handles every item, even if GitHub does not answer for one of them. Returns false in that case. */
-async function all<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<boolean> {
-  let isDone = true;
+/**
+ * Calls `handle` for each item in order, and continues after a transient GitHub error. Returns false if such an error
+ * occurred.
+ */
+async function tryEach<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<boolean> {
+  let allSucceeded = true;
   for (const item of items) {
     try {
       await handle(item);
     } catch (error) {
       if (!(error instanceof ForgeError) || !isTransient(error)) throw error;
-      isDone = false;
+      allSucceeded = false;
     }
   }
-  return isDone;
+  return allSucceeded;
 }

@@ -1,41 +1,41 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
 import type { TriggerEvent } from './triggers.ts';
 
-type Past = Pick<TriggerEvent, 'type' | 'at'>;
+type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;
 
-const issuesKept = 5_000;
+const maxIssues = 5_000;
 
 /**
- * What people with write access have asked for on each issue. It is not stored: GitHub keeps the events, and a PC that
- * begins to poll reads them again.
+ * In-memory history of the authorized start and stop requests of each issue. It is not persisted: GitHub keeps the
+ * events, and a PC refetches them when it starts polling.
  */
 export class TriggerHistory {
-  /** By issue, oldest first. */
-  readonly #asked = new Map<number, readonly Past[]>();
+  /** Keyed by issue number, oldest first. */
+  readonly #triggersByIssue = new Map<number, readonly PastTrigger[]>();
 
-  /** Adding a trigger again changes nothing. */
+  /** Records a trigger. Idempotent. */
   add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>): void {
-    const asked = this.#asked.get(issue) ?? [];
-    if (asked.some((one) => one.at === at && one.type === type)) return;
-    const all = [...asked, { type, at }].sort((a, b) => a.at - b.at);
-    keepNewest(this.#asked, issue, all, issuesKept);
+    const triggers = this.#triggersByIssue.get(issue) ?? [];
+    if (triggers.some((trigger) => trigger.at === at && trigger.type === type)) return;
+    const sorted = [...triggers, { type, at }].sort((a, b) => a.at - b.at);
+    setBounded(this.#triggersByIssue, issue, sorted, maxIssues);
   }
 
-  /** When a person stopped the issue's work, if that was the last thing that anybody asked for before `until`. */
+  /** Returns the time of the last trigger before `until` if that trigger was a stop, otherwise null. */
   stoppedAt(issue: number, until = Number.POSITIVE_INFINITY): WallMs | null {
-    const last = this.#asked.get(issue)?.findLast(({ at }) => at < until);
-    return last?.type === 'stop' ? last.at : null;
+    const latest = this.#triggersByIssue.get(issue)?.findLast(({ at }) => at < until);
+    return latest?.type === 'stop' ? latest.at : null;
   }
 
-  /** When a person last asked for work on the issue. */
+  /** Returns the time of the issue's last start trigger. */
   startedAt(issue: number): WallMs | null {
-    return this.#asked.get(issue)?.findLast(({ type }) => type === 'start')?.at ?? null;
+    return this.#triggersByIssue.get(issue)?.findLast(({ type }) => type === 'start')?.at ?? null;
   }
 
-  /** When a person last continued the issue's work after a stop. */
+  /** Returns the time at which a user last resumed the issue's work after a stop. */
   continuedAt(issue: number): WallMs | null {
-    const asked = this.#asked.get(issue) ?? [];
-    return asked.findLast(({ type }, index) => type === 'start' && asked[index - 1]?.type === 'stop')?.at ?? null;
+    const triggers = this.#triggersByIssue.get(issue) ?? [];
+    return triggers.findLast(({ type }, index) => type === 'start' && triggers[index - 1]?.type === 'stop')?.at ?? null;
   }
 }

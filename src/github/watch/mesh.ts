@@ -6,25 +6,28 @@ import type { IssueRound, TriggerEvent } from './triggers.ts';
 
 export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
 
-/** What watching needs from the mesh. */
+/** The mesh operations that the watcher depends on. */
 export interface WatcherMesh extends PullMesh {
-  /** `isLeft`: a part of the mesh that cannot be reached polls the repository, and takes its issues. */
+  /**
+   * Lists all watches. `isOurs`: this PC is the poller. `isLeft`: an unreachable partition of the mesh polls the
+   * repository and handles its issues.
+   */
   watches(): readonly {
     readonly key: WatchKey;
     readonly watch: Watch;
     readonly isOurs: boolean;
     readonly isLeft?: true;
   }[];
-  /** Says which watched repositories this PC can poll now. */
-  notePolls(keys: readonly WatchKey[]): Promise<void>;
+  /** Advertises which watched repositories this PC can currently poll. */
+  advertisePollable(keys: readonly WatchKey[]): Promise<void>;
   rounds(key: TaskKey): readonly IssueRound[];
-  /** The issues of a repository that the mesh works on now. */
+  /** Returns the issues of a repository that have an open task. */
   openIssues(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;
-  /** Submits the issue. Returns why that is not possible, or null. @throws ForgeError */
+  /** Submits the issue. Returns null on success, or the reason for the refusal. @throws ForgeError */
   start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null>;
-  /** Passes a comment on to the agents that work on tasks whose key starts like this. */
-  say(keyStart: string, trigger: TriggerEvent): Promise<void>;
-  /** Cancels the open tasks of the key. */
+  /** Sends a comment as a note to the agents of the tasks whose key starts with `keyPrefix`. */
+  sendNote(keyPrefix: string, trigger: TriggerEvent): Promise<void>;
+  /** Cancels the open tasks with this key. */
   stop(key: TaskKey, trigger: TriggerEvent): Promise<void>;
 }

@@ -1,14 +1,14 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { isTransient } from '../../base/retry.ts';
-import { isBranchFor } from '../../protocol/record.ts';
-import { unlessMissing } from '../api/answers.ts';
+import { isBranchForIssue } from '../../protocol/record.ts';
+import { nullIfNotFound } from '../api/answers.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { askGraphql } from '../api/graphql.ts';
+import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';
 
-/** The REST API names only a commit that closed an issue, not a pull request. */
+/** Uses GraphQL because the REST API reports only the commit that closed an issue, not the pull request. */
 const query = `query Closer($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
     issue(number: $number) {
@@ -19,7 +19,7 @@ const query = `query Closer($owner: String!, $name: String!, $number: Int!) {
   }
 }`;
 
-/** Empty if it is not a pull request. */
+/** All fields are absent if the closer is not a pull request. */
 const closerSchema = z.object({ number: z.int(), headRefName: z.string(), isCrossRepository: z.boolean() }).partial();
 const nodeSchema = z.object({ closer: closerSchema.nullish() }).nullable();
 const schema = z
@@ -30,7 +30,7 @@ const schema = z
   })
   .transform(({ repository }) => repository.issue.timelineItems.nodes?.at(-1)?.closer ?? null);
 
-const question = {
+const closerQuery = {
   query,
   schema,
   problem: 'GitHub does not say what closed the issue',
@@ -38,34 +38,38 @@ const question = {
 };
 
 /**
- * Whether the issue was closed by merging a pull request that a mesh opened for it. `pulls` are those that are known: a
- * new one may not be among them yet. @throws ForgeError
+ * Whether the issue was closed by merging a pull request that a mesh opened for it. `knownPulls` may lack a new pull
+ * request, so the branch name is checked too. @throws ForgeError
  */
 export async function isSolved(
   octokit: Octokit,
   repository: RepositoryName,
   issue: number,
-  pulls: readonly number[],
+  knownPulls: readonly number[],
 ): Promise<boolean> {
-  const closer = await unlessRefused(askGraphql(octokit, repository, question, { number: issue }));
-  if (closer?.number !== undefined && pulls.includes(closer.number)) return true;
-  return closer?.isCrossRepository === false && isBranchFor(issue, closer.headRefName ?? '');
+  const closer = await nullOnPermanentError(runGraphql(octokit, repository, closerQuery, { number: issue }));
+  if (closer?.number !== undefined && knownPulls.includes(closer.number)) return true;
+  return closer?.isCrossRepository === false && isBranchForIssue(issue, closer.headRefName ?? '');
 }
 
 /**
- * The repository that has the issue now. Null if it was deleted or made a discussion: GitHub does not always list an
- * event for that. @throws ForgeError
+ * Returns the repository that currently contains the issue, or null if the issue was deleted or converted to a
+ * discussion. GitHub does not always list an event for those changes. @throws ForgeError
  */
-export async function homeOf(octokit: Octokit, asked: RepositoryName, issue: number): Promise<RepositoryName | null> {
-  const found = await unlessMissing(new IssueClient(octokit, asked).get(issue));
-  const [, owner, name] = /\/([^/]+)\/([^/]+)\/issues\/\d+$/.exec(found?.html_url ?? '') ?? [];
+export async function findIssueRepository(
+  octokit: Octokit,
+  repository: RepositoryName,
+  issue: number,
+): Promise<RepositoryName | null> {
+  const fetched = await nullIfNotFound(new IssueClient(octokit, repository).get(issue));
+  const [, owner, name] = /\/([^/]+)\/([^/]+)\/issues\/\d+$/.exec(fetched?.html_url ?? '') ?? [];
   return owner === undefined || name === undefined ? null : { owner, name };
 }
 
-/** Null if GitHub has no answer for this login, now or later. */
-async function unlessRefused<T>(asked: Promise<T>): Promise<T | null> {
+/** Returns null if the request fails with a permanent ForgeError. Rethrows other errors. */
+async function nullOnPermanentError<T>(request: Promise<T>): Promise<T | null> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (!(error instanceof ForgeError) || isTransient(error)) throw error;
     return null;

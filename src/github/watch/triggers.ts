@@ -3,38 +3,38 @@ import type { Watch } from '../../protocol/watch.ts';
 import { isMeshComment } from '../report/marker.ts';
 import { isOwnComment } from '../text/replies.ts';
 import type { Account, IssueEvent } from './events.ts';
-import { peerLineIn } from './peer-lines.ts';
+import { parsePeerCommand } from './peer-lines.ts';
 
-/** An event that asks to start or stop work on an issue. Its author may lack the permission. */
+/** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
 export interface TriggerEvent {
   readonly type: 'start' | 'stop';
   readonly issue: number;
   readonly event: 'label' | 'comment' | 'closed';
   readonly by: Account | null;
   readonly at: WallMs;
-  /** The comment's id. */
+  /** The comment's id. Null if the event is not a comment. */
   readonly comment: number | null;
-  /** The whole comment. Empty for a label. */
+  /** The full comment body. Empty if the event is not a comment. */
   readonly text: string;
-  /** Only PCs with all of them may work on it. */
+  /** Specialties that a PC must have to take the task. */
   readonly specialties: readonly string[];
-  /** Whether it is only the label or `/peer`, without a word about what to do. */
+  /** True for a label or a bare `/peer`, which carry no instructions. */
   readonly isPlain: boolean;
-  /** Whether `type` is only a guess, and the person must be asked. */
+  /** True if `type` is only a guess, so the mesh must ask the user to clarify. */
   readonly isVague: boolean;
 }
 
 /**
- * Older events are ignored, even if nobody has seen them yet. A mesh that was off for a few days catches up. It must
- * stay shorter than the time for which the mesh remembers a task.
+ * Older events are ignored, even if they were never handled. Long enough for a mesh that was off for a few days to
+ * catch up. Must stay below the retention time of tasks.
  */
-export const memoryMs = 14 * 24 * 3_600_000;
+export const maxEventAgeMs = 14 * 24 * 3_600_000;
 
-/** The time from which events of a watched repository matter. */
-export const relevantSince = ({ since }: Watch, now: WallMs): WallMs => wallMs(Math.max(since, now - memoryMs));
+/** Returns the time before which a watched repository's events are ignored. */
+export const relevantSince = ({ since }: Watch, now: WallMs): WallMs => wallMs(Math.max(since, now - maxEventAgeMs));
 
-/** Reads an event. Null if it asks for nothing. */
-export function triggerIn(
+/** Converts an event to a trigger. Returns null if the event neither starts nor stops work. */
+export function toTrigger(
   event: IssueEvent,
   watch: Watch,
   isSpecialty: (name: string) => boolean,
@@ -43,53 +43,58 @@ export function triggerIn(
   const common = { issue, by, at };
   if (at < watch.since) return null;
   if (event.type !== 'comment') {
-    const wordless = { ...common, comment: null, text: '', specialties: [], isPlain: true, isVague: false };
-    if (event.type === 'closed') return { ...wordless, type: 'stop', event: 'closed' };
+    const plainTrigger = { ...common, comment: null, text: '', specialties: [], isPlain: true, isVague: false };
+    if (event.type === 'closed') return { ...plainTrigger, type: 'stop', event: 'closed' };
     if (event.label.toLowerCase() !== watch.label.toLowerCase()) return null;
-    return { ...wordless, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
+    return { ...plainTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
   }
   // The mesh's own comments may quote a `/peer` line.
   if (isMeshComment(event.body) || isOwnComment(event.body)) return null;
-  const line = peerLineIn(event.body, isSpecialty);
-  const before = event.before === null ? null : peerLineIn(event.before, isSpecialty);
-  if (line === null || (before?.type === line.type && before.isVague === line.isVague)) return null;
-  return { ...common, ...line, event: 'comment', comment: event.comment, text: event.body };
+  const command = parsePeerCommand(event.body, isSpecialty);
+  const previousCommand = event.before === null ? null : parsePeerCommand(event.before, isSpecialty);
+  if (command === null || (previousCommand?.type === command.type && previousCommand.isVague === command.isVague))
+    return null;
+  return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
 }
 
-/** A task of the issue. */
+/** One task of an issue. */
 export interface IssueRound {
-  /** When somebody asked for it. */
+  /** When the task was requested. */
   readonly askedAt: WallMs;
-  /** Null while it is open. */
+  /** Null while the task is open. */
   readonly endedAt: WallMs | null;
-  /** The pull request that it has opened. */
+  /** Number of the pull request that the task opened. */
   readonly pull: number | null;
-  /** Into which branch that was merged. `named-base`: the task names one. Absent: it is not known to be merged. */
+  /**
+   * Where the pull request was merged. `named-base` is a base branch that the task specified. Absent if no merge is
+   * known.
+   */
   readonly merged?: 'default-branch' | 'named-base';
-  /** Whether it begins only once other issues are closed. */
+  /** True if the task cannot start until other issues are closed. */
   readonly isBlocked?: boolean;
-  /** Whether it ended with a question. */
+  /** True if the task ended with a question to the user. */
   readonly hasAsked?: boolean;
-  /** Whether a person still has to look at its failure or question. */
+  /** True if the task's failure or question still needs a user's attention. */
   readonly needsPerson?: boolean;
-  /** When somebody said that nobody has to look at it any more. */
+  /** When a user dismissed the failure or question. */
   readonly dismissedAt?: WallMs;
 }
 
 export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
 
-/** Whatever follows a question answers it, even a single word. */
-export function asAnswer(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
-  const earlier = rounds.filter((round) => hasEndedBefore(trigger.at, round));
-  const last = earlier.toSorted((a, b) => a.askedAt - b.askedAt).at(-1);
-  return last?.hasAsked === true && trigger.type === 'start' ? { ...trigger, isVague: false } : trigger;
+/**
+ * Clears `isVague` on a start trigger that follows an agent's question: any text, even a single word, is the answer.
+ */
+export function clarifyIfAnswer(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
+  const endedRounds = rounds.filter((round) => hasEndedBefore(trigger.at, round));
+  const lastRound = endedRounds.toSorted((a, b) => a.askedAt - b.askedAt).at(-1);
+  return lastRound?.hasAsked === true && trigger.type === 'start' ? { ...trigger, isVague: false } : trigger;
 }
 
 /**
- * Whether the trigger still has to be handled. Events are seen several times, by several peers and after restarts: one
- * that came before or during a round belongs to that round, and starts no other. A stop also ends the work on the pull
- * request of an earlier round, and nobody has to look at its failure any more; repeating that does no harm. What is vague
- * changes nothing.
+ * Whether the trigger still needs handling. Several peers see the same event, also after restarts, so a start from
+ * before or during a round belongs to that round and starts no new round. A stop also ends the work on an earlier
+ * round's pull request and dismisses its failure, which is idempotent. A vague trigger has no effect.
  */
 export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
   if (isVague) return false;
@@ -99,7 +104,10 @@ export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonl
   return rounds.some((round) => canStop(round) && round.askedAt < at);
 }
 
-/** Whether the comment says more about work that was under way. It is answered on the pull request of that work. */
+/**
+ * Whether the trigger is a comment with instructions that was written while a task was open. The reply goes to that
+ * task's pull request.
+ */
 export const isDuringWork = (
   { type, event, at, isPlain, isVague }: TriggerEvent,
   rounds: readonly IssueRound[],
@@ -110,7 +118,10 @@ export const isDuringWork = (
   !isVague &&
   rounds.some(({ askedAt, endedAt }) => askedAt < at && (endedAt === null || at <= endedAt));
 
-/** The newest pull request that a stop at this time applied to. Null if there was none, or if it cancelled a task. */
+/**
+ * Returns the newest pull request that a stop at this time applied to. Returns null if there was none, or if the stop
+ * cancelled a task.
+ */
 export function pullStoppedAt(at: WallMs, rounds: readonly IssueRound[]): number | null {
   const isOver = ({ askedAt, endedAt, pull }: IssueRound): boolean =>
     pull === null ? endedAt !== null && endedAt < at : askedAt < at;
@@ -118,8 +129,10 @@ export function pullStoppedAt(at: WallMs, rounds: readonly IssueRound[]): number
   return pulls.length > 0 && rounds.every(isOver) ? Math.max(...pulls) : null;
 }
 
-/** The last trigger of each issue, oldest first: a label that was removed again starts nothing. */
-export const latestOfEach = (triggers: readonly TriggerEvent[]): readonly TriggerEvent[] => {
+/**
+ * Returns the last trigger of each issue, oldest first. A label that was added and then removed thus starts nothing.
+ */
+export const latestPerIssue = (triggers: readonly TriggerEvent[]): readonly TriggerEvent[] => {
   const latest = new Map<number, TriggerEvent>();
   for (const trigger of triggers.toSorted((a, b) => a.at - b.at)) latest.set(trigger.issue, trigger);
   return [...latest.values()].toSorted((a, b) => a.at - b.at);

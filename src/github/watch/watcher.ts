@@ -4,69 +4,69 @@ import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RateLimit } from '../api/quota.ts';
 import type { WatchClient } from './client.ts';
-import type { Delivery } from './events.ts';
+import type { WebhookDelivery } from './events.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { type RejectedTrigger, RepositoryWatcher, type Tell } from './repository-watcher.ts';
+import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from './repository-watcher.ts';
 
-export const pollMs = 30_000;
-const longestPauseMs = 5 * 60_000;
-/** How long to wait after a webhook, because GitHub often sends several for one event. */
-const soonMs = 2_000;
+export const pollIntervalMs = 30_000;
+const maxBackoffMs = 5 * 60_000;
+/** Delay between a webhook and the poll that it triggers, because GitHub often sends several webhooks for one event. */
+const webhookDebounceMs = 2_000;
 /** How often a PC checks its access to a repository that another PC polls. */
-const accessMs = 6 * 3_600_000;
+const accessCheckIntervalMs = 6 * 3_600_000;
 
-/** Time as the watcher sees it. `after` returns a function that cancels the call. */
+/** The watcher's clock and timers. `after` returns a function that cancels the timer. */
 export interface Clock {
   now(): WallMs;
   after(ms: number, run: () => Promise<void>): () => void;
 }
 
 export interface WatcherOptions {
-  /** Null: this PC has no GitHub login, so it cannot watch anything. */
+  /** Null if this PC has no GitHub login and therefore cannot watch anything. */
   readonly client: WatchClient | null;
   readonly mesh: WatcherMesh;
   readonly clock: Clock;
-  readonly tell: Tell;
+  readonly onTrigger: TriggerListener;
   /**
-   * The repository has the name and the id of this watch now. Returns false if the mesh cannot watch it under that name.
+   * Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch it under that
+   * name.
    */
-  readonly renew: (known: WatchKey, present: Watch) => Promise<boolean>;
-  /** Tells the owner that this PC stops or resumes polling. */
+  readonly updateWatch: (key: WatchKey, currentWatch: Watch) => Promise<boolean>;
+  /** Notifies the owner that this PC stopped polling, or resumed if `problem` is null. */
   readonly warn: (repository: WatchKey, problem: string | null) => void;
 }
 
-/** What this PC knows about watching a repository. */
+/** This PC's polling status for one repository. */
 export interface PollStatus {
   readonly lastLookAt: WallMs | null;
-  /** Why this PC cannot poll it now. */
+  /** Why this PC cannot poll the repository, or null if it can. */
   readonly problem: string | null;
   readonly refusals: readonly RejectedTrigger[];
-  /** Why pull requests are not merged automatically, although a person wants that. */
+  /** Why auto-merge does not work although it was requested, or null. */
   readonly mergeProblem: string | null;
 }
 
-interface Watched {
+interface WatchState {
   readonly repository: RepositoryWatcher;
   isOurs: boolean;
-  /** Whether this PC can poll it. */
   canPoll: boolean;
   checkedAt: number;
   problem: string | null;
   failures: number;
   isBusy: boolean;
-  /** A webhook makes this PC poll, even if another PC is the poller. */
+  /** Set by a webhook. This PC then polls once, even if another PC is the poller. */
   isAsked: boolean;
   cancel: () => void;
 }
 
 /**
- * Polls the watched repositories for which this PC is responsible. If it cannot reach one, it says so, and another PC
- * takes over.
+ * Polls the watched repositories that this PC is responsible for. If this PC cannot reach a repository, it stops
+ * advertising it, and another PC takes over.
  */
 export class Watcher {
   readonly #options: WatcherOptions;
-  readonly #watched = new Map<WatchKey, Watched>();
-  #noted = '';
+  readonly #states = new Map<WatchKey, WatchState>();
+  #advertisedKeys = '';
   #isClosed = false;
 
   constructor(options: WatcherOptions) {
@@ -74,22 +74,22 @@ export class Watcher {
     this.refresh();
   }
 
-  /** Call this when the watches change, or who polls them. */
+  /** Call this whenever the watches or their pollers change. */
   refresh(): void {
-    const { client, mesh, clock, tell } = this.#options;
+    const { client, mesh, clock, onTrigger } = this.#options;
     if (client === null || this.#isClosed) return;
-    const current = mesh.watches();
-    for (const [key, watched] of this.#watched) {
-      const { formerly } = watched.repository.watch;
-      if (current.some((one) => one.key === key && one.watch.formerly === formerly)) continue;
-      watched.cancel();
-      this.#watched.delete(key);
+    const watches = mesh.watches();
+    for (const [key, state] of this.#states) {
+      const { formerly } = state.repository.watch;
+      if (watches.some((entry) => entry.key === key && entry.watch.formerly === formerly)) continue;
+      state.cancel();
+      this.#states.delete(key);
     }
-    for (const { key, watch, isOurs } of current) {
-      const known = this.#watched.get(key);
-      if (known === undefined) {
-        const repository = new RepositoryWatcher(watch, client, mesh, () => clock.now(), tell);
-        const state = {
+    for (const { key, watch, isOurs } of watches) {
+      const existing = this.#states.get(key);
+      if (existing === undefined) {
+        const repository = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
+        const initialState = {
           canPoll: false,
           checkedAt: 0,
           problem: null,
@@ -98,23 +98,23 @@ export class Watcher {
           isAsked: false,
           cancel: () => {},
         };
-        const watched: Watched = { ...state, repository, isOurs };
-        this.#watched.set(key, watched);
-        this.#schedule(key, watched, 0);
+        const state: WatchState = { ...initialState, repository, isOurs };
+        this.#states.set(key, state);
+        this.#schedule(key, state, 0);
         continue;
       }
-      known.repository.watch = watch;
-      const isNew = isOurs && !known.isOurs;
-      known.isOurs = isOurs;
-      if (isNew) this.#schedule(key, known, 0);
+      existing.repository.watch = watch;
+      const becamePoller = isOurs && !existing.isOurs;
+      existing.isOurs = isOurs;
+      if (becamePoller) this.#schedule(key, existing, 0);
     }
   }
 
   status(key: WatchKey): PollStatus | null {
-    const watched = this.#watched.get(key);
-    if (watched === undefined) return null;
-    const { lastLookAt, refusals, mergeProblem } = watched.repository;
-    return { lastLookAt, refusals, mergeProblem, problem: watched.problem };
+    const state = this.#states.get(key);
+    if (state === undefined) return null;
+    const { lastLookAt, refusals, mergeProblem } = state.repository;
+    return { lastLookAt, refusals, mergeProblem, problem: state.problem };
   }
 
   get rateLimit(): RateLimit | null {
@@ -122,23 +122,23 @@ export class Watcher {
   }
 
   /**
-   * Handles a webhook. If that fails, the next poll finds the event. Returns false if nobody here watches the
+   * Handles a webhook. If that fails, the next poll picks up the event. Returns false if this PC does not watch the
    * repository.
    */
-  async deliver({ event, id, ...name }: Delivery): Promise<boolean> {
-    const isAbout = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
+  async handleWebhook({ event, id, ...name }: WebhookDelivery): Promise<boolean> {
+    const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
       watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
-    const found = this.#options.mesh.watches().find(isAbout);
-    if (found === undefined || found.isLeft) return false;
-    const watched = this.#watched.get(found.key);
-    if (watched === undefined) return false;
-    const isRenamed = found.key !== watchKeyOf(name);
-    if (event === null || isRenamed || watched.repository.needsHistory(event)) {
-      this.#lookSoon(found.key, watched);
+    const entry = this.#options.mesh.watches().find(matchesDelivery);
+    if (entry === undefined || entry.isLeft) return false;
+    const state = this.#states.get(entry.key);
+    if (state === undefined) return false;
+    const isRenamed = entry.key !== watchKeyOf(name);
+    if (event === null || isRenamed || state.repository.needsHistory(event)) {
+      this.#pollSoon(entry.key, state);
       return true;
     }
     try {
-      await watched.repository.handle([event]);
+      await state.repository.handle([event]);
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
     }
@@ -147,86 +147,89 @@ export class Watcher {
 
   close(): void {
     this.#isClosed = true;
-    for (const { cancel } of this.#watched.values()) cancel();
+    for (const { cancel } of this.#states.values()) cancel();
   }
 
-  /** Works on any PC, even if another one polls: both would submit the same keys, so this does no harm. */
-  #lookSoon(key: WatchKey, watched: Watched): void {
-    if (watched.isAsked) return;
-    watched.isAsked = true;
-    if (!watched.isBusy) this.#schedule(key, watched, soonMs);
+  /**
+   * Schedules an extra poll. This is safe even if another PC is the poller, because both would submit the same task
+   * keys.
+   */
+  #pollSoon(key: WatchKey, state: WatchState): void {
+    if (state.isAsked) return;
+    state.isAsked = true;
+    if (!state.isBusy) this.#schedule(key, state, webhookDebounceMs);
   }
 
-  #schedule(key: WatchKey, watched: Watched, afterMs: number): void {
-    watched.cancel();
-    watched.cancel = this.#options.clock.after(afterMs, () => this.#turn(key, watched));
+  #schedule(key: WatchKey, state: WatchState, afterMs: number): void {
+    state.cancel();
+    state.cancel = this.#options.clock.after(afterMs, () => this.#runCycle(key, state));
   }
 
-  async #turn(key: WatchKey, watched: Watched): Promise<void> {
-    // The turn that is still running schedules the next one.
-    if (watched.isBusy) return;
-    watched.isBusy = true;
-    const { isOurs, isAsked } = watched;
-    watched.isAsked = false;
+  async #runCycle(key: WatchKey, state: WatchState): Promise<void> {
+    // The running cycle will schedule the next cycle.
+    if (state.isBusy) return;
+    state.isBusy = true;
+    const { isOurs, isAsked } = state;
+    state.isAsked = false;
     try {
-      let present = await this.#check(watched);
-      if (watchKeyOf(present) === key && (isOurs || isAsked)) present = await watched.repository.look();
-      await this.#renew(key, watched, present);
-      // The last request may have used up the quota. Another PC then takes over, and people are told.
+      let currentWatch = await this.#checkAccessIfDue(state);
+      if (watchKeyOf(currentWatch) === key && (isOurs || isAsked)) currentWatch = await state.repository.poll();
+      await this.#updateWatch(key, state, currentWatch);
+      // The last request may have exhausted the quota. Throwing here hands polling to another PC and warns the user.
       this.#options.client?.requireQuota();
-      this.#resume(key, watched);
+      this.#recordSuccess(key, state);
     } catch (error) {
-      this.#fail(key, watched, error);
+      this.#recordFailure(key, state, error);
     }
-    watched.isBusy = false;
-    if (this.#isClosed || this.#watched.get(key) !== watched) return;
-    const isNew = watched.isOurs && !isOurs;
-    this.#schedule(key, watched, isNew ? 0 : watched.isAsked ? soonMs : this.#pauseMs(watched));
-    // Call this last: it may make this PC responsible for a repository, which schedules a turn at once.
-    await this.#notePolls();
+    state.isBusy = false;
+    if (this.#isClosed || this.#states.get(key) !== state) return;
+    const becamePoller = state.isOurs && !isOurs;
+    this.#schedule(key, state, becamePoller ? 0 : state.isAsked ? webhookDebounceMs : this.#nextDelayMs(state));
+    // Advertise last: it may make this PC the poller of a repository, which schedules a cycle immediately.
+    await this.#advertisePollable();
   }
 
-  async #check({ repository, canPoll, checkedAt }: Watched): Promise<Watch> {
-    // Every successful poll already shows that this PC has access.
-    const isRecent = this.#options.clock.now() - checkedAt < accessMs;
+  async #checkAccessIfDue({ repository, canPoll, checkedAt }: WatchState): Promise<Watch> {
+    // Every successful cycle updates `checkedAt`, so an active poller needs no separate access check.
+    const isRecent = this.#options.clock.now() - checkedAt < accessCheckIntervalMs;
     return canPoll && isRecent ? repository.watch : repository.checkAccess();
   }
 
-  /** Every PC that notices a new name tells the mesh. The id is only added by the one that polls. */
-  async #renew(key: WatchKey, { repository, isOurs }: Watched, present: Watch): Promise<void> {
-    const isRenamed = watchKeyOf(present) !== key;
-    if (!isRenamed && (!isOurs || present.id === repository.watch.id)) return;
-    if ((await this.#options.renew(key, present)) || !isRenamed) return;
-    const name = `${present.owner}/${present.name}`;
+  /** Any PC that notices a rename reports it to the mesh. Only the poller adds a missing repository id. */
+  async #updateWatch(key: WatchKey, { repository, isOurs }: WatchState, currentWatch: Watch): Promise<void> {
+    const isRenamed = watchKeyOf(currentWatch) !== key;
+    if (!isRenamed && (!isOurs || currentWatch.id === repository.watch.id)) return;
+    if ((await this.#options.updateWatch(key, currentWatch)) || !isRenamed) return;
+    const name = `${currentWatch.owner}/${currentWatch.name}`;
     throw new ForgeError('invalid', `it is called ${name} now`, `run \`peer watch --repo ${name}\``, null);
   }
 
-  #resume(key: WatchKey, watched: Watched): void {
-    if (watched.problem !== null) this.#options.warn(key, null);
-    Object.assign(watched, { canPoll: true, checkedAt: this.#options.clock.now(), problem: null, failures: 0 });
+  #recordSuccess(key: WatchKey, state: WatchState): void {
+    if (state.problem !== null) this.#options.warn(key, null);
+    Object.assign(state, { canPoll: true, checkedAt: this.#options.clock.now(), problem: null, failures: 0 });
   }
 
-  #fail(key: WatchKey, watched: Watched, error: unknown): void {
+  #recordFailure(key: WatchKey, state: WatchState, error: unknown): void {
     const problem = messageOf(error);
-    watched.failures += 1;
-    // One failed request does not hand the polling to another peer.
-    watched.canPoll &&= error instanceof ForgeError && error.code === 'network' && watched.failures < 3;
-    if (watched.canPoll || watched.problem === problem) return;
-    watched.problem = problem;
+    state.failures += 1;
+    // Tolerate two consecutive network errors before handing polling to another peer.
+    state.canPoll &&= error instanceof ForgeError && error.code === 'network' && state.failures < 3;
+    if (state.canPoll || state.problem === problem) return;
+    state.problem = problem;
     this.#options.warn(key, problem);
   }
 
-  #pauseMs({ failures, isOurs, canPoll }: Watched): number {
+  #nextDelayMs({ failures, isOurs, canPoll }: WatchState): number {
     const { client, clock } = this.#options;
-    const backoffMs = Math.min(pollMs * 2 ** Math.max(0, failures - 1), longestPauseMs);
-    const pauseMs = failures > 0 ? backoffMs : isOurs || !canPoll ? pollMs : accessMs;
-    return Math.max(pauseMs, (client?.freeAt() ?? 0) - clock.now());
+    const backoffMs = Math.min(pollIntervalMs * 2 ** Math.max(0, failures - 1), maxBackoffMs);
+    const delayMs = failures > 0 ? backoffMs : isOurs || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
+    return Math.max(delayMs, (client?.nextRequestAt() ?? 0) - clock.now());
   }
 
-  async #notePolls(): Promise<void> {
-    const keys = [...this.#watched].filter(([, { canPoll }]) => canPoll).map(([key]) => key);
-    if (keys.join() === this.#noted) return;
-    this.#noted = keys.join();
-    await this.#options.mesh.notePolls(keys);
+  async #advertisePollable(): Promise<void> {
+    const keys = [...this.#states].filter(([, { canPoll }]) => canPoll).map(([key]) => key);
+    if (keys.join() === this.#advertisedKeys) return;
+    this.#advertisedKeys = keys.join();
+    await this.#options.mesh.advertisePollable(keys);
   }
 }

@@ -1,78 +1,85 @@
-/** What the words after `/peer` ask for. */
-export interface Wording {
+/** The intent of the text after `/peer`. */
+export interface CommandIntent {
   readonly type: 'start' | 'stop';
-  /** Whether that is only a guess. A wrong one costs money or work, so the mesh asks back. */
+  /** True if `type` is only a guess. A wrong guess costs money or work, so the mesh asks the user to clarify. */
   readonly isVague: boolean;
-  /** Whether they start or continue the work without a word about what to do. */
+  /** True if the text starts or resumes work without any instructions. */
   readonly isPlain: boolean;
 }
 
-/** Whole words, also in other languages and with the usual mistakes. `AbortError` and `stopwatch` are not commands. */
-const stop = new RegExp(
+/**
+ * Stop commands, including other languages and common typos. Matches whole words only, so not `AbortError` or
+ * `stopwatch`.
+ */
+const stopPattern = new RegExp(
   `^(?:${[
     'stop+(?:s|e|ed|en|ez|ing)?|stpo|sotp|can[cs]?el+(?:s|ed|ing|a|ar|e)?|cancle|cancl|canc|abor|abort(?:s|ed|ing|a|ar)?',
     'halt|quit|kill|terminate|annul+(?:a|e|er|ez)?|arret(?:e|er|ez)?|abbrech(?:e|en)?|para|parar|pare|basta',
     'стоп|отмен(?:а|и|ите|ить)|останов(?:и|ись|ите|ить)|停止|取消|中止|キャンセル|やめ',
   ].join('|')})$`,
 );
-/** How people begin other remarks and questions to somebody who works for them. */
-const remark =
+/** First words of remarks and questions that are probably not instructions. */
+const remarkPattern =
   /^(?:no|not|never|dont|wait|hold|pause|enough|forget|ignore|undo|thanks?|hor|deja|leave|skip|what|why|when|where|who|how)$/;
-/** These start work without another word. */
-const start =
+/** Words that are a complete start command on their own. */
+const startPattern =
   /^(?:go|start|begin|run|work|fix|solve|resolve|implement|build|make|finish|handle|take|try|retry|rerun|restart|redo|again|continue|proceed|resume|yes|sure)$/;
 
-const setOf = (...lines: readonly string[]): ReadonlySet<string> => new Set(lines.flatMap((line) => line.split(' ')));
+const toWordSet = (...lines: readonly string[]): ReadonlySet<string> =>
+  new Set(lines.flatMap((line) => line.split(' ')));
 
-/** Words that do not say what to work on. */
-const small = setOf(
+/** Filler words, which say nothing about what to work on. */
+const fillerWords = toWordSet(
   'a an the this that these it its them all everything i im ill me my we us you your and or of on in at to for off up',
   'by with is are was be been do does did done have has had can could would will should must want need let lets just',
   'now immediately yet then so until before please pls plz ok okay hey hi sorry',
   'bitte por favor sil te vous plait svp ca esto eso 请 て し くだ さい',
 );
-/** Words for the mesh's own work. */
-const own = setOf('task tasks work working job jobs run runs running agent agents bot issue peer mesh');
-/** What people want to see of it. */
-const shown = setOf('log logs status cost costs');
+/** Words that refer to the mesh's own activity. */
+const meshWords = toWordSet('task tasks work working job jobs run runs running agent agents bot issue peer mesh');
+/** Words that ask for status information. */
+const statusWords = toWordSet('log logs status cost costs');
 
-/** In characters. Whatever follows in a longer line, it describes work. */
-const mostRead = 500;
+/** Only this many characters are classified. A longer line describes work, whatever follows. */
+const maxClassifiedLength = 500;
 
 /**
- * Words that begin like a command describe work only if they name enough to work on: `stop it` does not, `stop the page
- * from jumping` does. Other lines do, except for questions, and for `delete the task` or `show logs`, which name nothing
- * else than the mesh's own work. Pure.
+ * Classifies the text after `/peer`. Text that begins like a stop command or a remark counts as a work description only
+ * if it has enough content words: `stop the page from jumping` does, `stop it` does not. Any other text describes work,
+ * unless it is a question or refers only to the mesh itself, such as `delete the task` or `show logs`. Pure.
  */
-export function wordingOf(line: string): Wording {
-  const text = line.slice(0, mostRead);
-  const words = wordsIn(text);
-  const [first] = words;
-  if (first === undefined) return { type: 'start', isVague: /[?\p{Extended_Pictographic}]/u.test(text), isPlain: true };
-  const isCommand = stop.test(first);
-  if (isCommand || remark.test(first)) {
-    const clauses = text.split(/[.,;:!?](?:\s|$)|\bbecause\b/i).map(wordsIn);
-    const [clause = []] = clauses.filter(({ length }) => length > 0);
-    const isStop = isCommand && clause.every((word) => stop.test(word) || own.has(word));
-    const isWork = !isStop && words.filter((word) => !own.has(word)).length >= 4;
-    return { type: isCommand && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isPlain: false };
+export function classifyIntent(line: string): CommandIntent {
+  const text = line.slice(0, maxClassifiedLength);
+  const words = tokenize(text);
+  const [firstWord] = words;
+  if (firstWord === undefined)
+    return { type: 'start', isVague: /[?\p{Extended_Pictographic}]/u.test(text), isPlain: true };
+  const startsWithStop = stopPattern.test(firstWord);
+  if (startsWithStop || remarkPattern.test(firstWord)) {
+    const clauses = text.split(/[.,;:!?](?:\s|$)|\bbecause\b/i).map(tokenize);
+    const [firstClause = []] = clauses.filter(({ length }) => length > 0);
+    const isStop = startsWithStop && firstClause.every((word) => stopPattern.test(word) || meshWords.has(word));
+    const isWork = !isStop && words.filter((word) => !meshWords.has(word)).length >= 4;
+    return { type: startsWithStop && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isPlain: false };
   }
-  const isPlain = start.test(first) && words.slice(1).every((word) => own.has(word));
-  const others = words.filter((word) => !own.has(word) && !shown.has(word) && !/^\d+$/.test(word));
-  const namesWork = start.test(first) || others.length > 1;
+  const isPlain = startPattern.test(firstWord) && words.slice(1).every((word) => meshWords.has(word));
+  const contentWords = words.filter((word) => !meshWords.has(word) && !statusWords.has(word) && !/^\d+$/.test(word));
+  const describesWork = startPattern.test(firstWord) || contentWords.length > 1;
   const isQuestion = /\?[\s*_!?]*$/.test(text) && !/^\W*(?:can|could|would|will)\b/i.test(text);
-  return { type: 'start', isVague: !isPlain && (!namesWork || isQuestion), isPlain };
+  return { type: 'start', isVague: !isPlain && (!describesWork || isQuestion), isPlain };
 }
 
 const segmenter = new Intl.Segmenter('en', { granularity: 'word' });
 
-/** In lower case, without accents and small words. It finds words in languages without spaces, too. */
-function wordsIn(text: string): readonly string[] {
-  const letters = text
+/**
+ * Splits text into lowercase words without accents, and drops filler words. Also handles languages that use no spaces.
+ */
+function tokenize(text: string): readonly string[] {
+  const normalized = text
     .normalize('NFKD')
     .replaceAll(/[\u0300-\u036f'’]/g, '')
     .normalize('NFC');
-  return [...segmenter.segment(letters.replaceAll('_', ' ').toLowerCase())].flatMap(({ segment, isWordLike }) =>
-    isWordLike === true && !small.has(segment) ? [segment] : [],
+  return [...segmenter.segment(normalized.replaceAll('_', ' ').toLowerCase())].flatMap(({ segment, isWordLike }) =>
+    isWordLike === true && !fillerWords.has(segment) ? [segment] : [],
   );
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import {
   type BlobId,
   blobIdSchema,
-  byText,
+  compareStrings,
   type PeerId,
   type TaskId,
   taskIdSchema,
@@ -13,47 +13,47 @@ import { CheckpointError, type CheckpointFolder } from './folder.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-export interface CopiesParts {
+export interface CheckpointTransfersDeps {
   readonly self: PeerId;
   readonly folder: CheckpointFolder;
   readonly network: Pick<Network, 'put' | 'get'>;
-  /** Whether the saved work of a task may still be needed. */
-  readonly isKept: (task: TaskId) => boolean;
-  /** Whether to store a copy that this peer sends. */
-  readonly takes: (task: TaskId, blob: BlobId, from: PeerId) => Promise<boolean>;
-  readonly log: (event: string, facts: Readonly<Record<string, unknown>>) => void;
+  /** Whether the task's checkpoints may still be needed. */
+  readonly isNeeded: (task: TaskId) => boolean;
+  /** Whether to store a copy that the peer `from` sends. */
+  readonly shouldAccept: (task: TaskId, blob: BlobId, from: PeerId) => Promise<boolean>;
+  readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
-/** An elector refuses a copy until the task's record has reached it. */
-const sharePausesMs = [0, 500, 2_000];
+/** Delay before each attempt to share. An elector refuses a copy until it has received the task's record. */
+const shareDelaysMs = [0, 500, 2_000];
 
-/** Sends checkpoints to electors, fetches them, and stores copies for other peers. */
-export class Copies {
-  readonly #parts: CopiesParts;
-  /** `<task> <peer>`: a peer gets only one copy per task at a time, even if it is slow. */
+/** Replicates checkpoints to electors, fetches them from other peers, and stores the copies that other peers send. */
+export class CheckpointTransfers {
+  readonly #deps: CheckpointTransfersDeps;
+  /** Transfers in flight, as `<task> <peer>`. Limits each peer, however slow, to one transfer per task at a time. */
   readonly #sending = new Set<string>();
 
-  constructor(parts: CopiesParts) {
-    this.#parts = parts;
+  constructor(deps: CheckpointTransfersDeps) {
+    this.#deps = deps;
   }
 
-  async keep(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
-    const kept = await this.#parts.folder.keep(task, file);
-    await this.#forgetIfUnwanted(task);
-    return kept;
+  async store(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
+    const saved = await this.#deps.folder.save(task, file);
+    await this.#removeIfUnneeded(task);
+    return saved;
   }
 
   /**
-   * The path of the checkpoint, from this PC or from the first holder that has it.
+   * Returns the local path of the checkpoint. If it is missing here, downloads it from the first holder that has it.
    * @throws CheckpointError `nowhere`, or the signal's reason when it aborts.
    */
   async fetch(task: TaskId, blob: BlobId, holders: readonly PeerId[], signal: AbortSignal): Promise<string> {
-    const { self, folder, network, log } = this.#parts;
-    const here = await folder.findIntact(task, blob);
-    if (here !== null) return here;
+    const { self, folder, network, log } = this.#deps;
+    const localPath = await folder.findIntact(task, blob);
+    if (localPath !== null) return localPath;
     for (const holder of holders.filter((peer) => peer !== self)) {
       try {
-        return await folder.receive(task, blob, until(signal, network.get(holder, nameOf(task, blob))));
+        return await folder.receive(task, blob, abortable(signal, network.get(holder, formatName(task, blob))));
       } catch (error) {
         signal.throwIfAborted();
         log('checkpoint-not-fetched', { task, blob, from: holder, reason: String(error) });
@@ -63,108 +63,109 @@ export class Copies {
   }
 
   /**
-   * Sends copies to all peers in `to` at once. Reports the peers that have one, including this one, after each copy.
+   * Sends copies to all `targets` in parallel. Calls `onHolders` after each copy, and once at the end, with the targets
+   * that hold a copy, including this peer.
    */
   async replicate(
     task: TaskId,
     blob: BlobId,
-    to: readonly PeerId[],
+    targets: readonly PeerId[],
     onHolders: (holders: readonly PeerId[], isLast: boolean) => void,
   ): Promise<void> {
-    const { self, folder } = this.#parts;
+    const { self, folder } = this.#deps;
     const path = await folder.find(task, blob);
-    const holders: PeerId[] = path === null || !to.includes(self) ? [] : [self];
+    const holders: PeerId[] = path === null || !targets.includes(self) ? [] : [self];
     if (path !== null) {
-      const others = to.filter((peer) => peer !== self);
-      const copying = others.map(async (peer) => {
+      const remotePeers = targets.filter((peer) => peer !== self);
+      const transfers = remotePeers.map(async (peer) => {
         if (!(await this.#sendCopy(peer, task, blob, path))) return;
         holders.push(peer);
-        onHolders([...holders].sort(byText), false);
+        onHolders([...holders].sort(compareStrings), false);
       });
-      await Promise.all(copying);
+      await Promise.all(transfers);
     }
-    onHolders([...holders].sort(byText), true);
+    onHolders([...holders].sort(compareStrings), true);
   }
 
   /**
-   * Stores a person's work, and copies it to these peers. Returns the others that have it.
-   * @throws CheckpointError if the file does not have that hash, or the disk is full.
+   * Stores work that a user hands over, and copies it to `targets`. Returns the other peers that received it.
+   * @throws CheckpointError if the file's hash is not `blob`, or the disk is full.
    */
-  async share(task: TaskId, blob: BlobId, file: string, to: readonly PeerId[]): Promise<readonly PeerId[]> {
-    const path = await this.#parts.folder.receive(task, blob, contentOf(file));
-    const copying = to
-      .filter((peer) => peer !== this.#parts.self)
+  async share(task: TaskId, blob: BlobId, file: string, targets: readonly PeerId[]): Promise<readonly PeerId[]> {
+    const path = await this.#deps.folder.receive(task, blob, readChunks(file));
+    const transfers = targets
+      .filter((peer) => peer !== this.#deps.self)
       .map(async (peer) => {
-        for (const pauseMs of sharePausesMs) {
-          await delay(pauseMs);
+        for (const delayMs of shareDelaysMs) {
+          await delay(delayMs);
           if (await this.#sendCopy(peer, task, blob, path)) return [peer];
         }
         return [];
       });
-    return (await Promise.all(copying)).flat();
+    return (await Promise.all(transfers)).flat();
   }
 
-  /** Accepts a copy. If it is already here, returns at once so that the sender can stop. */
+  /** Receives a copy from another peer. Returns immediately if the copy already exists, so that the sender can stop. */
   async onPut(from: PeerId, name: string, chunks: Chunks): Promise<void> {
-    const { folder, takes } = this.#parts;
-    const found = parseName(name);
-    if (found === null || !(await takes(found.task, found.blob, from))) throw new Error('not wanted here');
-    if ((await folder.find(found.task, found.blob)) !== null) return;
-    await folder.receive(found.task, found.blob, chunks);
-    await this.#forgetIfUnwanted(found.task);
+    const { folder, shouldAccept } = this.#deps;
+    const parsed = parseName(name);
+    if (parsed === null || !(await shouldAccept(parsed.task, parsed.blob, from))) throw new Error('not wanted here');
+    if ((await folder.find(parsed.task, parsed.blob)) !== null) return;
+    await folder.receive(parsed.task, parsed.blob, chunks);
+    await this.#removeIfUnneeded(parsed.task);
   }
 
   async onGet(name: string): Promise<Chunks | null> {
-    const found = parseName(name);
-    const path = found && (await this.#parts.folder.find(found.task, found.blob));
-    return path === null ? null : contentOf(path);
+    const parsed = parseName(name);
+    const path = parsed && (await this.#deps.folder.find(parsed.task, parsed.blob));
+    return path === null ? null : readChunks(path);
   }
 
-  /** Files that cannot be removed now are removed at the next start. */
-  async forget(task: TaskId, except: BlobId | null = null): Promise<void> {
-    const { folder, log } = this.#parts;
+  /** Deletes the task's checkpoints, except `except`. Failures are only logged: the next start removes leftovers. */
+  async remove(task: TaskId, except: BlobId | null = null): Promise<void> {
+    const { folder, log } = this.#deps;
     await folder
-      .forget(task, except)
+      .remove(task, except)
       .catch((error: unknown) => log('checkpoint-not-removed', { task, reason: String(error) }));
   }
 
-  /** The task may have ended while the copy was being sent. */
-  async #forgetIfUnwanted(task: TaskId): Promise<void> {
-    if (!this.#parts.isKept(task)) await this.forget(task);
+  /** Call after storing a checkpoint: the task may have ended during the transfer. */
+  async #removeIfUnneeded(task: TaskId): Promise<void> {
+    if (!this.#deps.isNeeded(task)) await this.remove(task);
   }
 
   async #sendCopy(peer: PeerId, task: TaskId, blob: BlobId, path: string): Promise<boolean> {
-    const { network, log } = this.#parts;
-    const copy = `${task} ${peer}`;
-    if (this.#sending.has(copy)) return false;
-    this.#sending.add(copy);
+    const { network, log } = this.#deps;
+    const transferKey = `${task} ${peer}`;
+    if (this.#sending.has(transferKey)) return false;
+    this.#sending.add(transferKey);
     try {
-      await network.put(peer, nameOf(task, blob), contentOf(path));
+      await network.put(peer, formatName(task, blob), readChunks(path));
       return true;
     } catch (error) {
       log('checkpoint-not-copied', { task, blob, to: peer, reason: String(error) });
       return false;
     } finally {
-      this.#sending.delete(copy);
+      this.#sending.delete(transferKey);
     }
   }
 }
 
-const nameOf = (task: TaskId, blob: BlobId): string => `${task}/${blob}`;
+const formatName = (task: TaskId, blob: BlobId): string => `${task}/${blob}`;
 
 function parseName(name: string): { readonly task: TaskId; readonly blob: BlobId } | null {
-  const [first, second, ...others] = name.split('/');
-  const [task, blob] = [taskIdSchema.safeParse(first), blobIdSchema.safeParse(second)];
-  return task.success && blob.success && others.length === 0 ? { task: task.data, blob: blob.data } : null;
+  const [taskPart, blobPart, ...extra] = name.split('/');
+  const [task, blob] = [taskIdSchema.safeParse(taskPart), blobIdSchema.safeParse(blobPart)];
+  return task.success && blob.success && extra.length === 0 ? { task: task.data, blob: blob.data } : null;
 }
 
-/** Opens the file only when it is read: an error of a stream without a reader would end the process. */
-async function* contentOf(path: string): AsyncGenerator<Uint8Array> {
+/** Opens the file lazily, on the first read. An error on a stream that has no reader would crash the process. */
+async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
   yield* createReadStream(path) as Chunks;
 }
 
-/** Passes on the chunks, but stops waiting for the next one when the signal aborts. */
-async function* until(signal: AbortSignal, chunks: Chunks): AsyncGenerator<Uint8Array> {
+/** Yields the chunks, and throws as soon as the signal aborts, even while waiting for a chunk. */
+async function* abortable(signal: AbortSignal, chunks: Chunks): AsyncGenerator<Uint8Array> {
   signal.throwIfAborted();
   const { promise: aborted, reject } = Promise.withResolvers<never>();
   aborted.catch(() => {});
@@ -179,7 +180,7 @@ async function* until(signal: AbortSignal, chunks: Chunks): AsyncGenerator<Uint8
     }
   } finally {
     signal.removeEventListener('abort', onAbort);
-    // Closing the source may take a while, and its result no longer matters.
+    // Do not await: closing the source may be slow, and its result no longer matters.
     source.return?.().catch(() => {});
   }
 }

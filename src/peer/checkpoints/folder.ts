@@ -2,17 +2,17 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type BlobId, byText, type TaskId } from '../../protocol/values/ids.ts';
+import { type BlobId, compareStrings, type TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { freeBytesIn } from '../home/files.ts';
+import { freeDiskBytes } from '../home/files.ts';
 
-/** Checkpoints kept per task. A slow worker may still ask for the second newest. */
-const keptPerTask = 2;
+/** Two are kept because a slow worker may still request the second newest. */
+const maxCheckpointsPerTask = 2;
 
-/** Reserved for the store: a peer ends if its store cannot write to the disk. */
-const leftFreeBytes = 1024 * 1024 * 1024;
-/** How many bytes of an incoming copy are written between two checks of the free space. */
-const bytesPerCheck = 64 * 1024 * 1024;
+/** Disk space reserved for the store: the peer exits if its store cannot write. */
+const minFreeBytes = 1024 * 1024 * 1024;
+/** Free space is checked each time this many bytes of an incoming copy have been written. */
+const spaceCheckIntervalBytes = 64 * 1024 * 1024;
 
 export type CheckpointErrorCode = 'too-large' | 'damaged' | 'nowhere' | 'disk-full';
 
@@ -25,7 +25,7 @@ export class CheckpointError extends Error {
   }
 }
 
-/** The checkpoints on this PC, named by their content: `checkpoints/<task>/<sha-256>`. */
+/** Content-addressed storage for the checkpoints on this PC: `checkpoints/<task>/<sha-256>`. */
 export class CheckpointFolder {
   readonly #folder: string;
   readonly #maxBytes: number;
@@ -36,13 +36,13 @@ export class CheckpointFolder {
   }
 
   /** Moves the file into this folder. @throws CheckpointError `too-large`, `disk-full`. */
-  async keep(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
+  async save(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
     const { size: bytes } = await stat(file);
-    if (bytes > this.#maxBytes) throw tooLarge(bytes);
+    if (bytes > this.#maxBytes) throw tooLargeError(bytes);
     await this.#checkSpace();
-    const blob = await hashOf(file);
-    await synced(file);
-    await this.#settle(task, blob, file);
+    const blob = await hashFile(file);
+    await fsyncPath(file);
+    await this.#moveIntoPlace(task, blob, file);
     return { blob, bytes };
   }
 
@@ -51,52 +51,52 @@ export class CheckpointFolder {
     await this.#checkSpace();
     const temporary = join(this.#folder, `.${randomUUID()}`);
     try {
-      await writeChecked(temporary, blob, this.#bounded(chunks));
-      return await this.#settle(task, blob, temporary);
+      await writeVerified(temporary, blob, this.#enforceLimits(chunks));
+      return await this.#moveIntoPlace(task, blob, temporary);
     } finally {
       await rm(temporary, { force: true });
     }
   }
 
-  /** The path of the checkpoint, or null if this PC does not have it. */
+  /** Returns the checkpoint's path, or null if this PC does not have it. */
   async find(task: TaskId, blob: BlobId): Promise<string | null> {
     const path = join(this.#folder, task, blob);
     return (await stat(path).catch(() => null))?.isFile() ? path : null;
   }
 
-  /** The same for a checkpoint whose content is intact. Removes a damaged one, because other PCs may have it. */
+  /** Like `find`, but also verifies the hash. Deletes a corrupt file, so that it can be fetched from another PC. */
   async findIntact(task: TaskId, blob: BlobId): Promise<string | null> {
     const path = await this.find(task, blob);
-    if (path === null || (await hashOf(path)) === blob) return path;
+    if (path === null || (await hashFile(path)) === blob) return path;
     await rm(path, { force: true });
     return null;
   }
 
-  async forget(task: TaskId, except: BlobId | null = null): Promise<void> {
+  async remove(task: TaskId, except: BlobId | null = null): Promise<void> {
     const folder = join(this.#folder, task);
     const names = await readdir(folder).catch(() => null);
-    // Most tasks end without one.
+    // Most tasks end without a checkpoint.
     if (names === null) return;
     if (except === null || !names.includes(except)) return rm(folder, { recursive: true, force: true });
     for (const name of names) if (name !== except) await rm(join(folder, name), { force: true });
   }
 
-  /** Removes partial copies that a killed peer left behind, and the folders of tasks that are no longer wanted. */
-  async sweep(isWanted: (task: string) => boolean): Promise<void> {
+  /** Removes partial copies that a killed peer left behind, and the folders of tasks that are no longer needed. */
+  async sweep(isNeeded: (task: string) => boolean): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
-      if (!isWanted(name)) await rm(join(this.#folder, name), { recursive: true, force: true });
+      if (!isNeeded(name)) await rm(join(this.#folder, name), { recursive: true, force: true });
     }
   }
 
-  /** Passes on the chunks until the checkpoint gets too large or the disk too full. */
-  async *#bounded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    let [bytes, nextCheckAt] = [0, bytesPerCheck];
+  /** Yields the chunks, and throws if the checkpoint gets too large or the disk too full. */
+  async *#enforceLimits(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let [bytes, nextCheckAt] = [0, spaceCheckIntervalBytes];
     for await (const chunk of chunks) {
       bytes += chunk.length;
-      if (bytes > this.#maxBytes) throw tooLarge(bytes);
+      if (bytes > this.#maxBytes) throw tooLargeError(bytes);
       if (bytes >= nextCheckAt) {
         await this.#checkSpace();
-        nextCheckAt += bytesPerCheck;
+        nextCheckAt += spaceCheckIntervalBytes;
       }
       yield chunk;
     }
@@ -104,44 +104,49 @@ export class CheckpointFolder {
 
   async #checkSpace(): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-    if ((await freeBytesIn(this.#folder)) < leftFreeBytes)
+    if ((await freeDiskBytes(this.#folder)) < minFreeBytes)
       throw new CheckpointError('disk-full', 'less than 1 GiB is free on the disk: the checkpoint was not saved');
   }
 
-  /** The content and the file name must be durable before anybody is told that the checkpoint is here. */
-  async #settle(task: TaskId, blob: BlobId, file: string): Promise<string> {
+  /**
+   * Moves an fsynced file into place and fsyncs the folder. Content and name must be durable before the checkpoint is
+   * reported as stored.
+   */
+  async #moveIntoPlace(task: TaskId, blob: BlobId, file: string): Promise<string> {
     const folder = join(this.#folder, task);
     const path = join(folder, blob);
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await rename(file, path);
-    await synced(folder);
+    await fsyncPath(folder);
     await this.#prune(folder);
     return path;
   }
 
-  /** Keeps the checkpoints that arrived last. */
+  /** Deletes all but the most recently stored checkpoints. */
   async #prune(folder: string): Promise<void> {
     const names = await readdir(folder);
-    if (names.length <= keptPerTask) return;
-    const aged = await Promise.all(names.map(async (name) => ({ name, at: (await stat(join(folder, name))).ctimeMs })));
-    const old = aged.sort((a, b) => b.at - a.at || byText(a.name, b.name)).slice(keptPerTask);
-    for (const { name } of old) await rm(join(folder, name), { force: true });
+    if (names.length <= maxCheckpointsPerTask) return;
+    const entries = await Promise.all(
+      names.map(async (name) => ({ name, at: (await stat(join(folder, name))).ctimeMs })),
+    );
+    const excess = entries.sort((a, b) => b.at - a.at || compareStrings(a.name, b.name)).slice(maxCheckpointsPerTask);
+    for (const { name } of excess) await rm(join(folder, name), { force: true });
   }
 }
 
-async function hashOf(path: string): Promise<BlobId> {
+async function hashFile(path: string): Promise<BlobId> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
   return hash.digest('hex') as BlobId;
 }
 
-async function synced(path: string): Promise<void> {
+async function fsyncPath(path: string): Promise<void> {
   const file = await open(path);
   await file.sync().finally(() => file.close());
 }
 
 /** Writes the chunks, and throws if their hash is not `blob`. */
-async function writeChecked(path: string, blob: BlobId, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeVerified(path: string, blob: BlobId, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   const hash = createHash('sha256');
   try {
@@ -156,7 +161,7 @@ async function writeChecked(path: string, blob: BlobId, chunks: AsyncIterable<Ui
   }
 }
 
-const tooLarge = (bytes: number): CheckpointError =>
+const tooLargeError = (bytes: number): CheckpointError =>
   new CheckpointError(
     'too-large',
     `the checkpoint is larger than ${Math.floor(bytes / 1024 / 1024)} MiB, which is too large to send`,

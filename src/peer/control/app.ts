@@ -3,19 +3,19 @@ import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { peerPid } from '../../base/process-context.ts';
 import { isoTime } from '../../facts/cause-text.ts';
-import { type CostRow, type CostsJson, costsQuerySchema, knownCosts } from '../../facts/costs.ts';
+import { allCosts, type CostRow, type CostsJson, costsQuerySchema } from '../../facts/costs.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
-import { type Draft, handoverOf, ownDraftSchema } from '../../protocol/record.ts';
+import { type Draft, handoverOf, localDraftSchema } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { type TaskId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { pullIn } from '../../protocol/values/task-key.ts';
+import { parsePullKey } from '../../protocol/values/task-key.ts';
 import type { TaskView } from '../core/step/io.ts';
 import type { Log } from '../driver.ts';
 import type { PeerService } from '../service.ts';
-import { bodyOf, ControlError, type ControlErrorCode, firstProblem } from './errors.ts';
-import { eventStream } from './events.ts';
-import { knownJson, nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
+import { ControlError, type ControlErrorCode, formatValidationError, readJsonBody } from './errors.ts';
+import { createEventStreamHandler } from './events.ts';
+import { foundTaskJson, nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
 import {
   describeCandidates,
   describeMissing,
@@ -24,7 +24,7 @@ import {
   findTaskToCancel,
   findTaskToRetry,
 } from './lookup.ts';
-import { metricsText, metricsType } from './metrics.ts';
+import { formatMetrics, metricsContentType } from './metrics.ts';
 import {
   type ErrorJson,
   logQuerySchema,
@@ -33,15 +33,15 @@ import {
   type TaskRequest,
   taskRequestSchema,
 } from './shapes.ts';
-import { type Noted, ownPath, submissionSchema, submitted } from './submission.ts';
-import { notWatching, type Watching, watchRoutes } from './watches.ts';
-import { workRoutes } from './work.ts';
+import { type NoteSentReply, submissionSchema, submittedResponse, withLocalHost } from './submission.ts';
+import { addWatchRoutes, stubWatchService, type WatchService } from './watches.ts';
+import { addWorkRoutes } from './work.ts';
 
-/** A prompt of 64 KiB can be several times longer once it is escaped. */
+/** Leaves room for a 64 KiB prompt, which JSON escaping can make several times longer. */
 const maxBodyBytes = 1024 * 1024;
-const logPieceBytes = 256 * 1024;
+const logChunkBytes = 256 * 1024;
 
-export const Status = {
+export const HttpStatusByCode = {
   'bad-request': 400,
   unauthorized: 401,
   forbidden: 403,
@@ -55,93 +55,96 @@ export const Status = {
   internal: 500,
 } as const satisfies Partial<Record<ControlErrorCode, number>>;
 
-/** What the API needs besides the peer. */
-export interface Extras {
+/** The dependencies of the control API other than the peer itself. */
+export interface ControlAppDeps {
   readonly log: Log;
-  /** Adds routes. */
+  /** Registers additional routes. */
   readonly extend: (app: Hono) => void;
   /**
-   * Turns a person's request into a draft, with notes for that person.
+   * Turns a user's request into a task draft, with notices to show to the user.
    * @throws ControlError
    */
   readonly draft: (request: TaskRequest) => Promise<{ readonly draft: Draft; readonly notes: readonly string[] }>;
-  readonly watching: Watching;
-  /** What agents have cost, as far as this PC remembers it. Null: only what the known tasks say. */
+  readonly watching: WatchService;
+  /** Returns the agent costs that this PC has recorded. If null, costs are derived from the known tasks. */
   readonly costs: (() => readonly CostRow[]) | null;
-  /** Lets the next start know that a person has paused this PC, and until when. */
-  readonly keepPause: (isPaused: boolean, until?: WallMs) => Promise<void>;
+  /** Persists whether and until when a user has paused this PC, so that the pause survives a restart. */
+  readonly persistPause: (isPaused: boolean, until?: WallMs) => Promise<void>;
 }
 
-/** For the temporary client that a command starts if no peer runs on this PC. */
-export const noExtras: Extras = {
+/** Stub dependencies for the temporary client that a command starts if no peer runs on this PC. */
+export const stubControlDeps: ControlAppDeps = {
   log: () => {},
   extend: () => {},
   draft: async () => {
     throw new ControlError('bad-request', 'only a running peer accepts issues and prompts: run `peer start`');
   },
-  watching: notWatching,
+  watching: stubWatchService,
   costs: null,
-  keepPause: async () => {},
+  persistPause: async () => {},
 };
 
-/** Called for each request, and must return at once. `again`: the peer starts again when it has stopped. */
-export type OnStop = (again: boolean) => void;
+/** Called for each stop request, and must not block. If `shouldRestart` is true, the peer restarts after stopping. */
+export type OnStop = (shouldRestart: boolean) => void;
 
-/** The control API: shapes.ts describes its answers. */
-export function controlApp(
+/** Creates the control API. shapes.ts describes its responses. */
+export function createControlApp(
   service: PeerService,
   onStop: OnStop,
-  { log, extend, draft, watching, costs, keepPause }: Extras = noExtras,
+  { log, extend, draft, watching, costs, persistPause }: ControlAppDeps = stubControlDeps,
 ): Hono {
   const app = new Hono();
   let isStopping = false;
 
   app.use(
-    bodyLimit({ maxSize: maxBodyBytes, onError: (c) => failure(c, 'too-large', 'the body is larger than 1 MiB') }),
+    bodyLimit({
+      maxSize: maxBodyBytes,
+      onError: (c) => errorResponse(c, 'too-large', 'the body is larger than 1 MiB'),
+    }),
   );
   app.use('/api/tasks/*', async (c, next) =>
-    isStopping && c.req.method === 'POST' ? failure(c, 'stopping', 'the peer on this PC is stopping') : next(),
+    isStopping && c.req.method === 'POST' ? errorResponse(c, 'stopping', 'the peer on this PC is stopping') : next(),
   );
-  app.notFound((c) => failure(c, 'not-found', `there is no ${c.req.method} ${c.req.path}`));
+  app.notFound((c) => errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}`));
 
   app.get('/health', (c) => c.json({ status: isStopping ? 'stopping' : 'ok', peer: service.self }));
   app.get('/api/cluster/status', (c) => c.json(statusJson(service, watching)));
   app.get('/api/peers', (c) => c.json(peersJson(service, watching)));
   app.get('/api/node/info', (c) => c.json(nodeJson(service)));
   app.get('/api/tasks', (c) => c.json(tasksJson(service.view())));
-  app.get('/api/tasks/:id', (c) => withTask(c, service, (task) => c.json(knownJson(service.view(), task))));
-  app.get('/api/tasks/:id/log', (c) => withTask(c, service, (task) => logPiece(c, service, idOf(task))));
+  app.get('/api/tasks/:id', (c) => withTask(c, service, (task) => c.json(foundTaskJson(service.view(), task))));
+  app.get('/api/tasks/:id/log', (c) => withTask(c, service, (task) => serveLogChunk(c, service, idOf(task))));
   app.get('/api/costs', (c) => {
     const query = costsQuerySchema.safeParse(c.req.query());
-    if (!query.success) return failure(c, 'bad-request', firstProblem(query.error));
+    if (!query.success) return errorResponse(c, 'bad-request', formatValidationError(query.error));
     const { from = '', to = '9' } = query.data;
-    const rows = costs?.() ?? knownCosts(tasksJson(service.view()), Date.now());
+    const rows = costs?.() ?? allCosts(tasksJson(service.view()), Date.now());
     const { names } = peersJson(service);
     return c.json({ costs: rows.filter(({ day }) => day >= from && day <= to), names } satisfies CostsJson);
   });
-  app.get('/api/events', eventStream(service));
-  app.get('/metrics', (c) => c.text(metricsText(service, new Date()), 200, { 'content-type': metricsType }));
+  app.get('/api/events', createEventStreamHandler(service));
+  app.get('/metrics', (c) => c.text(formatMetrics(service, new Date()), 200, { 'content-type': metricsContentType }));
   app.get('/api/openapi.json', async (c) => {
-    const { openApi } = await import('./http/openapi.ts');
-    return c.json(openApi(nodeJson(service).advert?.version ?? ''));
+    const { buildOpenApiDocument } = await import('./http/openapi.ts');
+    return c.json(buildOpenApiDocument(nodeJson(service).advert?.version ?? ''));
   });
 
   app.post('/api/tasks', async (c) => {
-    const body = await bodyOf(c);
+    const body = await readJsonBody(c);
     if (typeof body === 'object' && body !== null && 'draft' in body) {
-      const given = submissionSchema.safeParse(body);
-      if (!given.success) return failure(c, 'bad-request', firstProblem(given.error));
-      if (handoverOf(given.data.draft) !== null)
-        return failure(c, 'bad-request', 'use `peer submit --here` for a handover');
-      return submit(c, service, given.data);
+      const submission = submissionSchema.safeParse(body);
+      if (!submission.success) return errorResponse(c, 'bad-request', formatValidationError(submission.error));
+      if (handoverOf(submission.data.draft) !== null)
+        return errorResponse(c, 'bad-request', 'use `peer submit --here` for a handover');
+      return submit(c, service, submission.data);
     }
     const request = taskRequestSchema.safeParse(body);
-    if (!request.success) return failure(c, 'bad-request', firstProblem(request.error));
-    const { notes, ...made } = await draft(request.data);
-    // Only here is a person's input checked against the limits of a task.
-    const sound = ownDraftSchema.safeParse(made.draft);
-    if (!sound.success) return failure(c, 'bad-request', firstProblem(sound.error));
-    return submit(c, service, { draft: sound.data, again: request.data.again, notes });
+    if (!request.success) return errorResponse(c, 'bad-request', formatValidationError(request.error));
+    const { notes, ...drafted } = await draft(request.data);
+    // This is the only place where user input is validated against the task limits.
+    const validated = localDraftSchema.safeParse(drafted.draft);
+    if (!validated.success) return errorResponse(c, 'bad-request', formatValidationError(validated.error));
+    return submit(c, service, { draft: validated.data, again: request.data.again, notes });
   });
   app.post('/api/tasks/:id/cancel', (c) => {
     const cancel = async (found: FoundTask): Promise<Response> => {
@@ -160,8 +163,8 @@ export function controlApp(
   );
   app.post('/api/tasks/:id/dismiss', (c) => {
     const dismiss = async (found: FoundTask): Promise<Response> => {
-      const why = whyNotDismissed(knownJson(service.view(), found));
-      if (why !== null) return failure(c, 'conflict', why);
+      const refusal = findDismissRefusal(foundTaskJson(service.view(), found));
+      if (refusal !== null) return errorResponse(c, 'conflict', refusal);
       const task = idOf(found);
       const resolution = { state: 'dismissed', at: wallMs(Date.now()), by: service.name } as const;
       await service.command({ type: 'resolve', task, resolution });
@@ -169,88 +172,97 @@ export function controlApp(
     };
     return withTask(c, service, dismiss, findTaskToRetry);
   });
-  /** The next round of an ended task, possibly with more permissions. Words also reach an agent that works now. */
+  /**
+   * Starts the next round of an ended task, possibly with more permissions. If an agent is still running, sends it the
+   * user's text as a note instead.
+   */
   app.post('/api/tasks/:id/retry', async (c) => {
-    const body = retrySchema.safeParse((await bodyOf(c)) ?? {});
-    if (!body.success) return failure(c, 'bad-request', firstProblem(body.error));
+    const body = retrySchema.safeParse((await readJsonBody(c)) ?? {});
+    if (!body.success) return errorResponse(c, 'bad-request', formatValidationError(body.error));
     const retry = async (task: FoundTask): Promise<Response> => {
       if (task.type === 'pruned')
-        return failure(
+        return errorResponse(
           c,
           'conflict',
           'it ended too long ago, and its prompt is no longer stored: submit it with --again',
         );
       const { id } = task.view.task;
       const { answer, words = answer, allowWorkflows, model, budgetUsd, timeoutMs } = body.data;
-      const next = body.data.words === undefined ? null : nextAtWork(service, task);
-      const atWork = isTerminal(task.view.state) ? next : id;
-      if (atWork !== null) {
+      const openSuccessor = body.data.words === undefined ? null : findOpenSuccessor(service, task);
+      const runningTaskId = isTerminal(task.view.state) ? openSuccessor : id;
+      if (runningTaskId !== null) {
         if (words === undefined || allowWorkflows || (model ?? budgetUsd ?? timeoutMs) !== undefined)
-          return failure(c, 'conflict', 'the task has not ended: there is nothing to retry');
-        const reply = await say(service, atWork, words);
-        if (reply !== null) return submitted(c, service, reply);
+          return errorResponse(c, 'conflict', 'the task has not ended: there is nothing to retry');
+        const reply = await sendNote(service, runningTaskId, words);
+        if (reply !== null) return submittedResponse(c, service, reply);
       }
       const reply = await service.command({ type: 'retry', task: id, ...body.data });
-      return submitted(c, service, reply, reply.type === 'submitted' ? earlierNote(task.view) : [], task);
+      return submittedResponse(
+        c,
+        service,
+        reply,
+        reply.type === 'submitted' ? warnIfAlreadyPublished(task.view) : [],
+        task,
+      );
     };
     return withTask(c, service, retry, findTaskToRetry);
   });
   app.post('/api/pause', async (c) => {
-    const body = pauseSchema.safeParse((await bodyOf(c)) ?? {});
-    if (!body.success) return failure(c, 'bad-request', firstProblem(body.error));
+    const body = pauseSchema.safeParse((await readJsonBody(c)) ?? {});
+    if (!body.success) return errorResponse(c, 'bad-request', formatValidationError(body.error));
     const until = body.data.forMs === undefined ? undefined : wallMs(Date.now() + body.data.forMs);
     const reply = await service.command({ type: 'pause', ...(until && { until }) });
-    await keepPause(true, until);
+    await persistPause(true, until);
     return c.json({ ...reply, ...(until && { until: isoTime(until) }) });
   });
   app.post('/api/resume', async (c) => {
-    await keepPause(false);
+    await persistPause(false);
     return c.json(await service.command({ type: 'resume' }));
   });
-  const stop = (c: Context, again: boolean): Response => {
+  const stop = (c: Context, shouldRestart: boolean): Response => {
     isStopping = true;
-    setImmediate(onStop, again);
+    setImmediate(onStop, shouldRestart);
     return c.json({ type: 'stopping', pid: peerPid() }, 202);
   };
   app.post('/api/stop', (c) => stop(c, false));
   app.post('/api/restart', (c) => stop(c, true));
   app.onError((error, c) => {
-    if (error instanceof ControlError && isAnswer(error.code)) return failure(c, error.code, error.message);
+    if (error instanceof ControlError && hasHttpStatus(error.code)) return errorResponse(c, error.code, error.message);
     const request = `${c.req.method} ${c.req.path}`;
     log('error', 'request-failed', { request, reason: error.message });
     log('debug', 'request-failed', { request, stack: error.stack });
-    return failure(c, 'internal', "internal error: see the peer's log");
+    return errorResponse(c, 'internal', "internal error: see the peer's log");
   });
-  watchRoutes(app, service, watching);
-  workRoutes(app, service);
+  addWatchRoutes(app, service, watching);
+  addWorkRoutes(app, service);
   extend(app);
   return app;
 }
 
-/** The later round of the task, if that has not ended: what a person says about the work is for its agent. */
-function nextAtWork(service: PeerService, task: FoundTask): TaskId | null {
+/** Returns the task's successor round if it is still open, so that a user's note reaches the running agent. */
+function findOpenSuccessor(service: PeerService, task: FoundTask): TaskId | null {
   const view = service.view();
-  const next = knownJson(view, task).retriedAs;
-  const state = next === null ? undefined : view.task(next)?.state;
-  return state === undefined || isTerminal(state) ? null : next;
+  const successorId = foundTaskJson(view, task).retriedAs;
+  const state = successorId === null ? undefined : view.task(successorId)?.state;
+  return state === undefined || isTerminal(state) ? null : successorId;
 }
 
-/** A retry of published work may be a mistake. */
-function earlierNote({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
+/** Returns a warning if the task's work was already published, because retrying it may be a mistake. */
+function warnIfAlreadyPublished({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
   if (resolution?.state === 'merged')
     return [`${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];
-  const made = phase.name === 'done' ? phase.result.pullRequest : null;
-  // A follow-up works on the same pull request again.
-  if (made === null || resolution !== null || pullIn(task.body.key) !== null) return [];
-  return [`pull request #${made.number} stays as it is, and this work opens another one`];
+  const pullRequest = phase.name === 'done' ? phase.result.pullRequest : null;
+  // A retried follow-up reuses its pull request, so it needs no warning.
+  if (pullRequest === null || resolution !== null || parsePullKey(task.body.key) !== null) return [];
+  return [`pull request #${pullRequest.number} stays as it is, and this work opens another one`];
 }
 
-const isAnswer = (code: ControlErrorCode): code is keyof typeof Status => code in Status;
+const hasHttpStatus = (code: ControlErrorCode): code is keyof typeof HttpStatusByCode => code in HttpStatusByCode;
 
-/** Null if a person may say that nothing more is to be done about the task. */
-function whyNotDismissed({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {
+/** Returns why the task cannot be dismissed, or null if it can. */
+function findDismissRefusal({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {
   if (pruned) return 'it ended too long ago to need anybody';
-  const next = retriedAs?.slice(0, 8);
+  const successorId = retriedAs?.slice(0, 8);
   switch (status) {
     case 'failed':
     case 'needs-answer':
@@ -267,35 +279,41 @@ function whyNotDismissed({ status, pruned, retriedAs, result, repository }: Task
     case 'closed':
       return 'its work was turned down, and needs nobody';
     case 'continued':
-      return next === undefined ? 'a person has taken it over' : `it was retried as ${next}: \`peer dismiss ${next}\``;
+      return successorId === undefined
+        ? 'a person has taken it over'
+        : `it was retried as ${successorId}: \`peer dismiss ${successorId}\``;
     case 'in-review':
       if (result?.pullRequest) return 'merge or close its pull request on GitHub';
       return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
   }
 }
 
-interface Submit {
+interface SubmitOptions {
   readonly draft: Draft;
   readonly again: boolean;
   readonly notes?: readonly string[];
 }
 
-async function submit(c: Context, service: PeerService, { draft, again, notes = [] }: Submit): Promise<Response> {
-  const reply = await service.command({ type: 'submit', draft: ownPath(draft, service.self), again });
-  return submitted(c, service, reply, notes);
+async function submit(
+  c: Context,
+  service: PeerService,
+  { draft, again, notes = [] }: SubmitOptions,
+): Promise<Response> {
+  const reply = await service.command({ type: 'submit', draft: withLocalHost(draft, service.self), again });
+  return submittedResponse(c, service, reply, notes);
 }
 
-export function failure(
+export function errorResponse(
   c: Context,
-  code: keyof typeof Status,
+  code: keyof typeof HttpStatusByCode,
   message: string,
   candidates?: readonly string[],
 ): Response {
   const body: ErrorJson = { error: { code, message, ...(candidates && { candidates: [...candidates] }) } };
-  return c.json(body, Status[code]);
+  return c.json(body, HttpStatusByCode[code]);
 }
 
-type Answer = Response | Promise<Response>;
+type HandlerResult = Response | Promise<Response>;
 
 const idOf = (task: FoundTask): TaskId => (task.type === 'found' ? task.view.task.id : task.tombstone.task);
 
@@ -304,31 +322,31 @@ const titleOf = (task: FoundTask): string => (task.type === 'found' ? task.view.
 function withTask(
   c: Context,
   service: PeerService,
-  then: (task: FoundTask) => Answer,
+  handler: (task: FoundTask) => HandlerResult,
   find: typeof findTask = findTask,
-): Answer {
+): HandlerResult {
   const text = c.req.param('id') ?? '';
   const found = find(service.view(), text);
   switch (found.type) {
     case 'found':
     case 'pruned':
-      return then(found);
+      return handler(found);
     case 'none':
-      return failure(c, 'not-found', describeMissing(service.view(), text));
+      return errorResponse(c, 'not-found', describeMissing(service.view(), text));
     case 'several': {
-      const which = describeCandidates(service.view(), found.candidates, text);
-      return failure(
+      const candidateList = describeCandidates(service.view(), found.candidates, text);
+      return errorResponse(
         c,
         'ambiguous',
-        `${text} matches several tasks: ${which}: give one of these ids`,
+        `${text} matches several tasks: ${candidateList}: give one of these ids`,
         found.candidates,
       );
     }
   }
 }
 
-/** Passes a person's words on to the agent that works on the task. Null if the task has ended. */
-async function say(service: PeerService, task: TaskId, text: string): Promise<Noted | null> {
+/** Sends a user's note to the task's agent. Returns null if the task has ended. */
+async function sendNote(service: PeerService, task: TaskId, text: string): Promise<NoteSentReply | null> {
   const note = { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
   const { type } = await service.command({ type: 'note', task, note });
   switch (type) {
@@ -338,23 +356,23 @@ async function say(service: PeerService, task: TaskId, text: string): Promise<No
     case 'publishing':
     case 'full':
     case 'outdated':
-      throw new ControlError('conflict', unheard[type]);
+      throw new ControlError('conflict', noteRefusalMessages[type]);
     default:
       return null;
   }
 }
 
-const unheard = {
+const noteRefusalMessages = {
   publishing: 'the agent has finished, and its result is being published: say it on the pull request',
   full: `the task has ${Limits.notes} notes, the limit: wait until it ends, then retry it with your words`,
   outdated: 'one of the PCs that store the task runs an older version: update it, or retry the task when it has ended',
 } as const;
 
-async function logPiece(c: Context, service: PeerService, task: TaskId): Promise<Response> {
+async function serveLogChunk(c: Context, service: PeerService, task: TaskId): Promise<Response> {
   const query = logQuerySchema.safeParse(c.req.query());
-  if (!query.success) return failure(c, 'bad-request', firstProblem(query.error));
+  if (!query.success) return errorResponse(c, 'bad-request', formatValidationError(query.error));
   const { attempt = null, offset } = query.data;
-  const piece = await service.log({ task, attempt, offset, limitBytes: logPieceBytes });
-  const times = 'times' in piece ? piece.times?.map(({ line, at }) => ({ line, at: isoTime(at) })) : undefined;
-  return c.json({ ...piece, times });
+  const chunk = await service.log({ task, attempt, offset, limitBytes: logChunkBytes });
+  const times = 'times' in chunk ? chunk.times?.map(({ line, at }) => ({ line, at: isoTime(at) })) : undefined;
+  return c.json({ ...chunk, times });
 }

@@ -6,10 +6,10 @@ import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { CostsJson } from '../../facts/costs.ts';
-import { withStatuses } from '../../facts/status.ts';
+import { backfillStatuses } from '../../facts/status.ts';
 import type { TaskJson } from '../../facts/task-json.ts';
 import type { HomeError } from '../home/errors.ts';
-import { notAFolder } from '../home/home.ts';
+import { notAFolderError } from '../home/home.ts';
 import { ControlError } from './errors.ts';
 import type {
   AdoptReply,
@@ -30,22 +30,22 @@ export { ControlError } from './errors.ts';
 export type { Submitted } from './shapes.ts';
 
 /**
- * An `import` would read every export of node:http, and one of them loads Node's `fetch`. That took a quarter of the
- * run time of `peer status`.
+ * Avoids `import`, which evaluates every export of node:http. One export loads Node's `fetch`, which costs a quarter of
+ * the run time of `peer status`.
  */
 const { request } = process.getBuiltinModule('node:http');
 
-/** Loading the schemas takes longer than most answers, and shell completion needs none of them. */
-const shapes = () => import('./shapes.ts');
-const taskShape = () => import('../../facts/task-json.ts');
-const costsShape = () => import('../../facts/costs.ts');
-const watchShapes = () => import('./watch-shapes.ts');
+/** The schemas are loaded lazily: loading takes longer than most requests, and shell completion does not need them. */
+const loadSchemas = () => import('./shapes.ts');
+const loadTaskSchema = () => import('../../facts/task-json.ts');
+const loadCostsSchema = () => import('../../facts/costs.ts');
+const loadWatchSchemas = () => import('./watch-shapes.ts');
 
-/** Longer than the peer's own time limit for a submission or a cancel. */
-const answerMs = 30_000;
-const backlogMs = 15 * 60_000;
-/** Longer than the interval at which a silent peer sends a sign of life. */
-const silenceMs = 25_000;
+/** Exceeds the peer's own timeout for a submit or cancel. */
+const requestTimeoutMs = 30_000;
+const backlogTimeoutMs = 15 * 60_000;
+/** Exceeds the keep-alive interval of the peer's event stream. */
+const streamIdleTimeoutMs = 25_000;
 
 interface RequestOptions {
   readonly method?: 'GET' | 'POST';
@@ -54,14 +54,14 @@ interface RequestOptions {
   readonly onSent?: () => void;
 }
 
-/** A `task` event contains the whole task. Any other event contains what the peer sent. */
+/** A `task` event contains the full, validated task. Any other event contains the raw data from the peer. */
 export type ControlEvent =
   | { readonly event: 'task'; readonly data: TaskJson }
   | { readonly event: 'other'; readonly name: string; readonly data: unknown };
 
 /**
- * Sends commands to the peer of this home. Every method throws ControlError, with the code `no-peer` if none is
- * running, or HomeError if the home is not a folder.
+ * Client for the control API of the local peer. Methods throw ControlError, with code `no-peer` if no peer is running,
+ * or HomeError if the state folder is not a directory.
  */
 export class ControlClient {
   readonly #socketPath: string;
@@ -70,9 +70,9 @@ export class ControlClient {
     this.#socketPath = socketPath;
   }
 
-  async isThere(waitMs: number = answerMs): Promise<boolean> {
+  async isPeerRunning(waitMs: number = requestTimeoutMs): Promise<boolean> {
     try {
-      await this.read('/health', { waitMs });
+      await this.requestRaw('/health', { waitMs });
       return true;
     } catch (error) {
       if (error instanceof ControlError && (error.code === 'no-peer' || error.code === 'broken')) return false;
@@ -81,129 +81,147 @@ export class ControlClient {
   }
 
   async status(): Promise<StatusJson> {
-    return this.ask('/api/cluster/status', (await shapes()).statusJsonSchema);
+    return this.requestJson('/api/cluster/status', (await loadSchemas()).statusJsonSchema);
   }
 
   async peers(): Promise<PeersJson> {
-    return this.ask('/api/peers', (await shapes()).peersJsonSchema);
+    return this.requestJson('/api/peers', (await loadSchemas()).peersJsonSchema);
   }
 
   async node(): Promise<NodeJson> {
-    return this.ask('/api/node/info', (await shapes()).nodeJsonSchema);
+    return this.requestJson('/api/node/info', (await loadSchemas()).nodeJsonSchema);
   }
 
   async tasks(): Promise<readonly TaskJson[]> {
-    return this.ask('/api/tasks', (await taskShape()).taskJsonSchema.array());
+    return this.requestJson('/api/tasks', (await loadTaskSchema()).taskJsonSchema.array());
   }
 
   /** `id` may be a unique prefix. */
   async task(id: string): Promise<TaskJson> {
-    return this.ask(taskPath(id), (await taskShape()).taskJsonSchema);
+    return this.requestJson(taskPath(id), (await loadTaskSchema()).taskJsonSchema);
   }
 
   async submit(body: Submission): Promise<Submitted> {
-    return this.ask('/api/tasks', (await shapes()).submittedSchema, { method: 'POST', body });
+    return this.requestJson('/api/tasks', (await loadSchemas()).submittedSchema, { method: 'POST', body });
   }
 
   /** Starts the next round of an ended task. */
-  async retry(id: string, allowed: Retry = {}): Promise<Submitted> {
-    return this.ask(`${taskPath(id)}/retry`, (await shapes()).submittedSchema, { method: 'POST', body: allowed });
+  async retry(id: string, overrides: Retry = {}): Promise<Submitted> {
+    return this.requestJson(`${taskPath(id)}/retry`, (await loadSchemas()).submittedSchema, {
+      method: 'POST',
+      body: overrides,
+    });
   }
 
   async cancel(id: string): Promise<CancelReply> {
-    return this.ask(`${taskPath(id)}/cancel`, (await shapes()).cancelReplySchema, { method: 'POST' });
+    return this.requestJson(`${taskPath(id)}/cancel`, (await loadSchemas()).cancelReplySchema, { method: 'POST' });
   }
 
   async dismiss(id: string): Promise<DismissReply> {
-    return this.ask(`${taskPath(id)}/dismiss`, (await shapes()).dismissReplySchema, { method: 'POST' });
+    return this.requestJson(`${taskPath(id)}/dismiss`, (await loadSchemas()).dismissReplySchema, { method: 'POST' });
   }
 
   /** Starts a new generation without the electors that are gone. */
   async adopt(id: string): Promise<AdoptReply> {
-    return this.ask(`${taskPath(id)}/adopt`, (await shapes()).adoptReplySchema, { method: 'POST' });
+    return this.requestJson(`${taskPath(id)}/adopt`, (await loadSchemas()).adoptReplySchema, { method: 'POST' });
   }
 
-  /** A piece of an attempt's log from `offset`, in bytes. If `attempt` is null, the latest. */
+  /** Fetches a chunk of an attempt's log, starting at byte `offset`. If `attempt` is null, reads the latest attempt. */
   async log(id: string, attempt: number | null, offset: number): Promise<LogReply> {
     const query = new URLSearchParams({ offset: `${offset}`, ...(attempt !== null && { attempt: `${attempt}` }) });
-    return this.ask(`${taskPath(id)}/log?${query}`, (await shapes()).logReplySchema);
+    return this.requestJson(`${taskPath(id)}/log?${query}`, (await loadSchemas()).logReplySchema);
   }
 
-  /** Of these days and all between them. */
+  /** Fetches the costs of the days `from` to `to`, inclusive. */
   async costs(from: string, to: string): Promise<CostsJson> {
-    return this.ask(`/api/costs?${new URLSearchParams({ from, to })}`, (await costsShape()).costsJsonSchema);
+    return this.requestJson(
+      `/api/costs?${new URLSearchParams({ from, to })}`,
+      (await loadCostsSchema()).costsJsonSchema,
+    );
   }
 
-  /** A link that opens the page with the state of the mesh on one device. */
+  /** Creates a one-time link that signs a device in to the status page. */
   async pageLink(): Promise<PageLink> {
-    return this.ask('/api/page-link', (await shapes()).pageLinkSchema, { method: 'POST' });
+    return this.requestJson('/api/page-link', (await loadSchemas()).pageLinkSchema, { method: 'POST' });
   }
 
   async watches(): Promise<WatchesJson> {
-    return this.ask('/api/watches', (await watchShapes()).watchesJsonSchema);
+    return this.requestJson('/api/watches', (await loadWatchSchemas()).watchesJsonSchema);
   }
 
   async watch(body: WatchRequest): Promise<WatchReply> {
     // Reading and submitting each issue of a backlog takes about a second.
-    const waitMs = body.backlog ? backlogMs : answerMs;
-    return this.ask('/api/watches', (await watchShapes()).watchReplySchema, { method: 'POST', body, waitMs });
+    const waitMs = body.backlog ? backlogTimeoutMs : requestTimeoutMs;
+    return this.requestJson('/api/watches', (await loadWatchSchemas()).watchReplySchema, {
+      method: 'POST',
+      body,
+      waitMs,
+    });
   }
 
   async unwatch(repo: string): Promise<UnwatchReply> {
-    return this.ask('/api/unwatch', (await watchShapes()).unwatchReplySchema, { method: 'POST', body: { repo } });
+    return this.requestJson('/api/unwatch', (await loadWatchSchemas()).unwatchReplySchema, {
+      method: 'POST',
+      body: { repo },
+    });
   }
 
-  /** `pause`: the peer takes no more work until `resume`, which also forgets its usage limits. */
-  async takeWork(whether: 'pause' | 'resume', forMs?: number): Promise<{ readonly until?: string | undefined }> {
+  /** Pauses or resumes this peer. A paused peer takes no new work. Resuming also clears its recorded usage limits. */
+  async pauseOrResume(action: 'pause' | 'resume', forMs?: number): Promise<{ readonly until?: string | undefined }> {
     const body = forMs === undefined ? undefined : { forMs };
-    return this.ask(`/api/${whether}`, (await shapes()).workReplySchema, { method: 'POST', body });
+    return this.requestJson(`/api/${action}`, (await loadSchemas()).pauseReplySchema, { method: 'POST', body });
   }
 
-  /** Asks the peer to hand over its work and stop. This resolves before the peer has done so. */
+  /** Asks the peer to hand over its work and stop. Resolves before the peer has stopped. */
   async stop(): Promise<{ readonly pid: number }> {
-    return this.ask('/api/stop', (await shapes()).stoppingSchema, { method: 'POST' });
+    return this.requestJson('/api/stop', (await loadSchemas()).stoppingSchema, { method: 'POST' });
   }
 
-  /** The same, and the peer then starts again in the same process. */
+  /** Like `stop`, but the peer then restarts in the same process. */
   async restart(): Promise<{ readonly pid: number }> {
-    return this.ask('/api/restart', (await shapes()).stoppingSchema, { method: 'POST' });
+    return this.requestJson('/api/restart', (await loadSchemas()).stoppingSchema, { method: 'POST' });
   }
 
-  /** Once the first event, `hello`, has arrived, no later event is missed. Ends when the peer stops. */
+  /** Streams the peer's events until the peer stops. No event is missed after the initial `hello`. */
   async *events(): AsyncGenerator<ControlEvent, void> {
-    const response = await this.#open('/api/events', {}, undefined);
-    response.setTimeout(silenceMs, () => response.destroy());
+    const response = await this.#send('/api/events', {}, undefined);
+    response.setTimeout(streamIdleTimeoutMs, () => response.destroy());
     try {
-      for await (const { event: name = 'message', data: text } of await eventsIn(response)) {
+      for await (const { event: name = 'message', data: text } of await parseEventStream(response)) {
         const data = parseJson(text);
-        yield name === 'task' ? { event: 'task', data: await taskOf(data) } : { event: 'other', name, data };
+        yield name === 'task' ? { event: 'task', data: await parseTask(data) } : { event: 'other', name, data };
       }
     } catch (error) {
-      // A killed peer cuts off its last line. That is the end of the events, not an error.
+      // A killed peer leaves a truncated stream. Treat that as the end of the events, not as an error.
       if (error instanceof ControlError) throw error;
     } finally {
       response.destroy();
     }
   }
 
-  /** Returns the answer unchecked. It may be an error. */
-  async read(path: string, asked: RequestOptions = {}): Promise<unknown> {
-    return parseJson(await textOf(await this.#open(path, asked, AbortSignal.timeout(asked.waitMs ?? answerMs))));
+  /** Sends a request and returns the JSON body without validation. The body may be an error response. */
+  async requestRaw(path: string, options: RequestOptions = {}): Promise<unknown> {
+    return parseJson(
+      await readBody(await this.#send(path, options, AbortSignal.timeout(options.waitMs ?? requestTimeoutMs))),
+    );
   }
 
-  /** Also used for routes that `Extras` has added. */
-  async ask<T>(path: string, schema: z.ZodType<T>, asked: RequestOptions = {}): Promise<T> {
-    // The schemas load while the peer works on its answer.
-    const onSent = (): void => spawn('loading schemas', shapes);
-    const answer = await this.read(path, { ...asked, onSent });
-    const failed = (await shapes()).errorJsonSchema.safeParse(answer);
-    if (failed.success) throw new ControlError(failed.data.error.code, failed.data.error.message);
-    const parsed = schema.safeParse(withStatuses(answer));
-    if (!parsed.success) throw malformed(parsed.error);
+  /**
+   * Sends a request and validates the response. Public, so that callers can use routes added by
+   * `ControlAppDeps.extend`.
+   */
+  async requestJson<T>(path: string, schema: z.ZodType<T>, options: RequestOptions = {}): Promise<T> {
+    // Load the schemas while the peer processes the request.
+    const onSent = (): void => spawn('loading schemas', loadSchemas);
+    const body = await this.requestRaw(path, { ...options, onSent });
+    const errorBody = (await loadSchemas()).errorJsonSchema.safeParse(body);
+    if (errorBody.success) throw new ControlError(errorBody.data.error.code, errorBody.data.error.message);
+    const parsed = schema.safeParse(backfillStatuses(body));
+    if (!parsed.success) throw malformedResponseError(parsed.error);
     return parsed.data;
   }
 
-  #open(
+  #send(
     path: string,
     { method = 'GET', body, onSent }: RequestOptions,
     signal: AbortSignal | undefined,
@@ -213,54 +231,54 @@ export class ControlClient {
     const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) };
     const options = { socketPath: this.#socketPath, path, method, agent: false, ...(signal && { signal }) };
     const outgoing = request(text === '' ? options : { ...options, headers }, resolve);
-    outgoing.on('error', (error) => reject(connectError(error, this.#socketPath)));
+    outgoing.on('error', (error) => reject(toConnectError(error, this.#socketPath)));
     outgoing.end(text, onSent);
     return promise;
   }
 }
 
-async function eventsIn(response: IncomingMessage): Promise<AsyncIterable<EventSourceMessage>> {
+async function parseEventStream(response: IncomingMessage): Promise<AsyncIterable<EventSourceMessage>> {
   const { EventSourceParserStream } = await import('eventsource-parser/stream');
   return Readable.toWeb(response).pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
 }
 
 const taskPath = (id: string): string => `/api/tasks/${encodeURIComponent(id)}`;
 
-async function taskOf(data: unknown): Promise<TaskJson> {
-  const task = (await taskShape()).taskJsonSchema.safeParse(withStatuses(data));
-  if (!task.success) throw malformed(task.error);
+async function parseTask(data: unknown): Promise<TaskJson> {
+  const task = (await loadTaskSchema()).taskJsonSchema.safeParse(backfillStatuses(data));
+  if (!task.success) throw malformedResponseError(task.error);
   return task.data;
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   try {
     for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
   } catch (error) {
-    throw broken(error);
+    throw brokenConnectionError(error);
   }
   return Buffer.concat(chunks).toString('utf8');
 }
 
-const Absent = new Set(['ENOENT', 'ECONNREFUSED']);
+const noPeerErrorCodes = new Set(['ENOENT', 'ECONNREFUSED']);
 
-function connectError(error: Error, socketPath: string): ControlError | HomeError {
+function toConnectError(error: Error, socketPath: string): ControlError | HomeError {
   const code = 'code' in error ? String(error.code) : '';
-  if (Absent.has(code)) {
+  if (noPeerErrorCodes.has(code)) {
     return new ControlError('no-peer', 'no peer is running here: start one with `peer start`', { cause: error });
   }
-  if (code === 'ENOTDIR') return notAFolder(dirname(socketPath), error);
+  if (code === 'ENOTDIR') return notAFolderError(dirname(socketPath), error);
   if (code === 'EACCES') {
     const message = 'the peer of this home belongs to another user: set PEER_HOME to a folder of your own';
     return new ControlError('no-socket', message, { cause: error });
   }
-  return broken(error);
+  return brokenConnectionError(error);
 }
 
-const broken = (cause: unknown): ControlError =>
+const brokenConnectionError = (cause: unknown): ControlError =>
   new ControlError('broken', 'the peer on this PC stopped or did not answer in time: see its log', { cause });
 
-const malformed = (cause: z.ZodError): ControlError =>
+const malformedResponseError = (cause: z.ZodError): ControlError =>
   new ControlError('malformed', 'the peer on this PC runs another version of this program: run `peer restart`', {
     cause,
   });

@@ -3,34 +3,34 @@ import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 
 export const ControlErrorCodes = [
-  /** No peer is running in this home. */
+  /** No peer is running for this state folder. */
   'no-peer',
-  /** The peer stopped before it had answered. */
+  /** The peer stopped or timed out before it responded. */
   'broken',
-  /** The answer is not valid: the peer runs another version of this program. */
+  /** The response is invalid, because the peer runs a different version. */
   'malformed',
   'not-found',
   /** The prefix matches several tasks. */
   'ambiguous',
-  /** Not possible in the current state. */
+  /** The request is not possible in the current state. */
   'conflict',
   'bad-request',
   'too-large',
-  /** Over HTTP: without the token, from a web page, or too often. */
+  /** HTTP API only: the token is missing, the request comes from a web page, or the rate limit is exceeded. */
   'unauthorized',
   'forbidden',
   'rate-limited',
-  /** GitHub did not return what the peer asked for. */
+  /** A request from the peer to GitHub failed. */
   'forge',
   'stopping',
-  /** A bug of the peer. */
+  /** A bug in the peer. */
   'internal',
   /** The peer cannot listen on the socket. */
   'no-socket',
 ] as const;
 export type ControlErrorCode = (typeof ControlErrorCodes)[number];
 
-/** A command to the peer on this PC failed. The message is one line. */
+/** A request to the local peer failed. The message is a single line. */
 export class ControlError extends Error {
   override readonly name = 'ControlError';
   readonly code: ControlErrorCode;
@@ -41,10 +41,10 @@ export class ControlError extends Error {
 }
 
 /**
- * The value of a request's body; undefined if there is none.
+ * Parses the request body as JSON. Returns undefined if the body is empty.
  * @throws ControlError
  */
-export async function bodyOf({ req }: Context): Promise<unknown> {
+export async function readJsonBody({ req }: Context): Promise<unknown> {
   const text = (await req.text()).trim();
   if (text === '') return undefined;
   const body = parseJson(text);
@@ -54,16 +54,16 @@ export async function bodyOf({ req }: Context): Promise<unknown> {
   return body;
 }
 
-/** The first problem in a request's body, for the person who sent it. */
-export function firstProblem(error: z.ZodError): string {
+/** Formats the first validation issue as a one-line message for the user. */
+export function formatValidationError(error: z.ZodError): string {
   const [issue] = error.issues;
   const field = issue === undefined || issue.path.length === 0 ? 'the body' : issue.path.join('.');
   return `${field}: ${(issue?.message ?? 'malformed').replace(/\s+/g, ' ')}`;
 }
 
-/** @throws ControlError `bad-request` */
-export function checked<T>(schema: z.ZodType<T>, body: unknown): T {
+/** Validates a request body against the schema. @throws ControlError `bad-request` */
+export function validateRequest<T>(schema: z.ZodType<T>, body: unknown): T {
   const parsed = schema.safeParse(body);
-  if (!parsed.success) throw new ControlError('bad-request', firstProblem(parsed.error));
+  if (!parsed.success) throw new ControlError('bad-request', formatValidationError(parsed.error));
   return parsed.data;
 }

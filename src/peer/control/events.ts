@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import type { Context } from 'hono';
 import { streamSSE } from 'hono/streaming';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
 import type { PeerEvent } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
-import { knownJson, storyJson } from './json.ts';
-import { taskOf } from './lookup.ts';
+import { foundTaskJson, storyJson } from './json.ts';
+import { findTaskById } from './lookup.ts';
 
-/** Enough for a reader that was away for some minutes. */
-const maxKept = 1_000;
-/** After a longer silence, a reader may conclude that the peer is dead. */
-const quietMs = 10_000;
+/** Enough for a client that was disconnected for a few minutes. */
+const maxBufferedEvents = 1_000;
+/** Interval of keep-alive comments. After a longer silence, a client may assume that the peer is dead. */
+const keepAliveIntervalMs = 10_000;
 
 interface NumberedEvent {
   readonly number: number;
@@ -18,93 +18,93 @@ interface NumberedEvent {
 }
 
 /**
- * The latest events, numbered, so that a reader that reconnects gets what it missed. Only the last change of each task
- * is kept, because a reader gets the task's current state anyway.
+ * Buffers recent events with sequence numbers, so that a reconnecting client can replay what it missed. Keeps only the
+ * last event per task, because a client always receives the task's current state.
  */
 export class EventLog {
-  /** In the order of their numbers. */
-  readonly #kept = new Map<string, NumberedEvent>();
-  readonly #waiting = new Set<() => void>();
-  #newest = 0;
-  /** The number of the newest event that was dropped for lack of room. */
-  #dropped = 0;
+  /** Ordered by sequence number. */
+  readonly #buffer = new Map<string, NumberedEvent>();
+  readonly #waiters = new Set<() => void>();
+  #latestSequence = 0;
+  /** Sequence number of the newest event that was evicted from the full buffer. */
+  #lastEvictedSequence = 0;
 
-  get newest(): number {
-    return this.#newest;
+  get latestSequence(): number {
+    return this.#latestSequence;
   }
 
-  put(event: PeerEvent): void {
-    const number = ++this.#newest;
+  append(event: PeerEvent): void {
+    const number = ++this.#latestSequence;
     const key = event.type === 'task' ? event.task : `${number}`;
-    const dropped = keepNewest(this.#kept, key, { number, event }, maxKept);
-    if (dropped !== undefined) this.#dropped = dropped[1].number;
-    for (const wake of this.#waiting) wake();
+    const evicted = setBounded(this.#buffer, key, { number, event }, maxBufferedEvents);
+    if (evicted !== undefined) this.#lastEvictedSequence = evicted[1].number;
+    for (const wake of this.#waiters) wake();
   }
 
-  /** The events after the one with that number, or null if some of them were dropped. */
-  after(number: number): readonly NumberedEvent[] | null {
-    if (number < this.#dropped || number > this.#newest) return null;
-    return number === this.#newest ? [] : [...this.#kept.values()].filter((one) => one.number > number);
+  /** Returns the events after this sequence number, or null if some were evicted or the number is unknown. */
+  eventsAfter(number: number): readonly NumberedEvent[] | null {
+    if (number < this.#lastEvictedSequence || number > this.#latestSequence) return null;
+    return number === this.#latestSequence ? [] : [...this.#buffer.values()].filter((entry) => entry.number > number);
   }
 
-  /** Resolves at the next event, or after `limitMs`. */
-  async changed(limitMs: number): Promise<void> {
+  /** Resolves at the next event, or after `timeoutMs`. */
+  async waitForEvent(timeoutMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, limitMs).unref();
-    this.#waiting.add(resolve);
+    const timer = setTimeout(resolve, timeoutMs).unref();
+    this.#waiters.add(resolve);
     await promise;
-    this.#waiting.delete(resolve);
+    this.#waiters.delete(resolve);
     clearTimeout(timer);
   }
 }
 
-/** Answers `GET /api/events`. Events are kept from the first reader on. */
-export function eventStream(service: PeerService): (c: Context) => Response {
-  const run = randomBytes(4).toString('hex');
+/** Creates the handler of `GET /api/events`. Buffering starts when the first client connects. */
+export function createEventStreamHandler(service: PeerService): (c: Context) => Response {
+  const runId = randomBytes(4).toString('hex');
   const log = new EventLog();
-  let isKept = false;
+  let isSubscribed = false;
 
-  /** Null for a reader that is new here, or was last here before the peer restarted. */
-  const lastSeen = (id: string | undefined): number | null => {
-    const [ofRun, number = ''] = id?.split('-') ?? [];
-    return ofRun === run && /^\d{1,15}$/.test(number) ? Number(number) : null;
+  /** Returns null for a new client, or for an id from before the peer restarted. */
+  const parseLastEventId = (id: string | undefined): number | null => {
+    const [eventRunId, number = ''] = id?.split('-') ?? [];
+    return eventRunId === runId && /^\d{1,15}$/.test(number) ? Number(number) : null;
   };
 
   return (c) => {
-    if (!isKept) service.subscribe((event) => log.put(event));
-    isKept = true;
+    if (!isSubscribed) service.subscribe((event) => log.append(event));
+    isSubscribed = true;
     return streamSSE(c, async (stream) => {
       const write = (number: number, event: string, data: unknown): Promise<void> =>
-        stream.writeSSE({ id: `${run}-${number}`, event, data: JSON.stringify(data) });
-      let seen = lastSeen(c.req.header('last-event-id'));
-      // Sends the headers at once, since there may be no event for a while.
-      if (seen !== null) await stream.write(': resumed\n\n');
+        stream.writeSSE({ id: `${runId}-${number}`, event, data: JSON.stringify(data) });
+      let lastSent = parseLastEventId(c.req.header('last-event-id'));
+      // Flush the headers now, because there may be no event for a while.
+      if (lastSent !== null) await stream.write(': resumed\n\n');
       while (!stream.aborted) {
-        const missed = seen === null ? null : log.after(seen);
+        const missed = lastSent === null ? null : log.eventsAfter(lastSent);
         if (missed === null) {
-          seen = log.newest;
-          await write(seen, 'hello', { peer: service.self });
+          lastSent = log.latestSequence;
+          await write(lastSent, 'hello', { peer: service.self });
           continue;
         }
         for (const { number, event } of missed) {
-          const data = eventJson(service, event);
+          const data = toEventJson(service, event);
           if (data !== null) await write(number, event.type, data);
-          seen = number;
+          lastSent = number;
         }
         if (missed.length > 0) continue;
-        await log.changed(quietMs);
-        if (log.newest === seen) await stream.write(': quiet\n\n');
+        await log.waitForEvent(keepAliveIntervalMs);
+        if (log.latestSequence === lastSent) await stream.write(': quiet\n\n');
       }
     });
   };
 }
 
-/** Null for a task that is no longer known. */
-export function eventJson(service: PeerService, event: PeerEvent): unknown {
+/** Converts an event to its JSON payload. Returns null for a task that is no longer known. */
+export function toEventJson(service: PeerService, event: PeerEvent): unknown {
   switch (event.type) {
     case 'task': {
-      const task = taskOf(service.view(), event.task);
-      return task && knownJson(service.view(), task);
+      const task = findTaskById(service.view(), event.task);
+      return task && foundTaskJson(service.view(), task);
     }
     case 'story':
       return { task: event.task, ...storyJson(event.story) };

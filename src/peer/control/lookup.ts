@@ -1,13 +1,13 @@
-import { clipped, printable } from '../../base/console-text.ts';
-import { referenceIn } from '../../base/typed/reference.ts';
+import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { parseReference } from '../../base/typed/reference.ts';
 import { isTerminal, type TaskResult, type TaskState } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
-import { byText, shortTask, type TaskId } from '../../protocol/values/ids.ts';
-import { issueIn, keyText, pullIn } from '../../protocol/values/task-key.ts';
+import { compareStrings, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { formatTaskKey, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { TaskView } from '../core/step/io.ts';
 import type { View } from '../core/view.ts';
 
-/** A known task, or the tombstone of a pruned one. */
+/** A full task, or the tombstone of a pruned task. */
 export type FoundTask =
   | { readonly type: 'found'; readonly view: TaskView }
   | { readonly type: 'pruned'; readonly tombstone: Tombstone };
@@ -17,171 +17,191 @@ export type LookupResult =
   | { readonly type: 'none' }
   | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
 
-type Tasks = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone'>;
+type TaskSource = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone'>;
 
 const maxCandidates = 10;
 
 /**
- * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id, or the beginning of its
- * id. The newest round wins over earlier ones.
+ * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id or an id prefix. The
+ * newest round wins.
  */
-export const findTask = (view: Tasks, text: string): LookupResult => find(view, text, [openers]);
+export const findTask = (view: TaskSource, text: string): LookupResult => find(view, text, [findPullOpeners]);
 
 /**
- * The same for a retry, but a pull request means its newest follow-up that failed. To start the whole issue again would
- * open another pull request.
+ * Like `findTask`, but a pull request resolves to its newest failed follow-up first. Retrying the whole issue would
+ * open a second pull request.
  */
-export const findTaskToRetry = (view: Tasks, text: string): LookupResult =>
+export const findTaskToRetry = (view: TaskSource, text: string): LookupResult =>
   find(view, text, [
-    followUps(({ phase }) => phase.name === 'failed'),
-    followUps((state) => !isTerminal(state)),
-    openers,
+    followUpFinder(({ phase }) => phase.name === 'failed'),
+    followUpFinder((state) => !isTerminal(state)),
+    findPullOpeners,
   ]);
 
-/** The same for a cancel, but a pull request means the follow-up that is open. The task that opened it has ended. */
-export const findTaskToCancel = (view: Tasks, text: string): LookupResult =>
-  find(view, text, [followUps((state) => !isTerminal(state)), openers]);
+/**
+ * Like `findTask`, but a pull request resolves to its open follow-up first, because the task that opened it has ended.
+ */
+export const findTaskToCancel = (view: TaskSource, text: string): LookupResult =>
+  find(view, text, [followUpFinder((state) => !isTerminal(state)), findPullOpeners]);
 
-/** Finds tasks by the number of a pull request. */
-type PullFinder = (view: Tasks, asked: Asked) => readonly TaskId[];
+/** Finds tasks by issue or pull request number. */
+type TaskFinder = (view: TaskSource, reference: NumberReference) => readonly TaskId[];
 
-/** `onPull`: what a pull request means. The first of them that finds a task decides. */
-function find(view: Tasks, text: string, onPull: readonly PullFinder[]): LookupResult {
-  const asked = askedIn(text);
-  // GitHub numbers issues and pull requests of a repository together, but another repository may use the same number.
-  const numbered =
-    asked === null
+/** `pullFinders` resolve a pull request number. They are tried in order, and the first non-empty result wins. */
+function find(view: TaskSource, text: string, pullFinders: readonly TaskFinder[]): LookupResult {
+  const reference = parseNumberReference(text);
+  // Issues and pull requests share a number sequence within a repository, but other repositories reuse the numbers.
+  // Search both.
+  const byNumber =
+    reference === null
       ? []
-      : [...issues(view, asked), ...(onPull.map((tasks) => tasks(view, asked)).find(({ length }) => length > 0) ?? [])];
-  const ids = numbered.length > 0 ? numbered : idsWith(view, text);
+      : [
+          ...findIssueTasks(view, reference),
+          ...(pullFinders.map((finder) => finder(view, reference)).find(({ length }) => length > 0) ?? []),
+        ];
+  const ids = byNumber.length > 0 ? byNumber : findIdsByPrefix(view, text);
   const [first, second] = ids;
   if (first === undefined) return { type: 'none' };
   if (second !== undefined) return { type: 'several', candidates: ids.slice(0, maxCandidates) };
-  return taskOf(view, first) ?? { type: 'none' };
+  return findTaskById(view, first) ?? { type: 'none' };
 }
 
-export function taskOf(view: Tasks, id: TaskId): FoundTask | null {
+export function findTaskById(view: TaskSource, id: TaskId): FoundTask | null {
   const task = view.task(id);
   if (task !== null) return { type: 'found', view: task };
   const tombstone = view.tombstone(id);
   return tombstone && { type: 'pruned', tombstone };
 }
 
-/** The properties by which people can refer to a task. */
-interface Listed {
+/** The properties by which a user can refer to a task. */
+interface TaskEntry {
   readonly id: TaskId;
   readonly key: string;
   readonly title: string;
   readonly round: number;
-  /** It was cancelled in favour of another task of the same round. */
+  /** True if the task was cancelled in favour of another task of the same round. */
   readonly isDuplicate: boolean;
   readonly pull: TaskResult['pullRequest'];
 }
 
-/** Pruned tasks come last. */
-function listed(view: Tasks): readonly Listed[] {
-  const known = view.tasks().map(({ task: { id, body }, state }) => ({ id, ...namesIn(body), ...endIn(state.phase) }));
-  const pruned = view.tombstones().map((one) => ({ id: one.task, ...namesIn(one), ...endIn(one.end) }));
-  return [...known, ...pruned.sort((a, b) => byText(a.id, b.id))];
+/** Lists all tasks, with pruned tasks last. */
+function listEntries(view: TaskSource): readonly TaskEntry[] {
+  const fullTasks = view
+    .tasks()
+    .map(({ task: { id, body }, state }) => ({ id, ...pickNames(body), ...pickOutcome(state.phase) }));
+  const pruned = view
+    .tombstones()
+    .map((tombstone) => ({ id: tombstone.task, ...pickNames(tombstone), ...pickOutcome(tombstone.end) }));
+  return [...fullTasks, ...pruned.sort((a, b) => compareStrings(a.id, b.id))];
 }
 
-const namesIn = ({ key, title, round }: Pick<Tombstone, 'key' | 'title' | 'round'>) => ({ key, title, round });
+const pickNames = ({ key, title, round }: Pick<Tombstone, 'key' | 'title' | 'round'>) => ({ key, title, round });
 
-const endIn = (phase: TaskState['phase'] | Tombstone['end']): Pick<Listed, 'isDuplicate' | 'pull'> => ({
+const pickOutcome = (phase: TaskState['phase'] | Tombstone['end']): Pick<TaskEntry, 'isDuplicate' | 'pull'> => ({
   isDuplicate: phase.name === 'cancelled' && phase.duplicateOf !== null,
   pull: phase.name === 'done' ? phase.result.pullRequest : null,
 });
 
-interface Asked {
-  /** `acme/shop` or `shop`, in lower case. Null if only a number was given. */
+interface NumberReference {
+  /** `acme/shop` or `shop`, in lowercase. Null if only a number was given. */
   readonly repository: string | null;
   readonly number: number;
 }
 
-function askedIn(text: string): Asked | null {
-  const { owner, name, number = null } = referenceIn(text) ?? {};
+function parseNumberReference(text: string): NumberReference | null {
+  const { owner, name, number = null } = parseReference(text) ?? {};
   const repository = [owner, name].filter((part) => part != null).join('/');
   return number === null ? null : { repository: repository === '' ? null : repository.toLowerCase(), number };
 }
 
-const isNamed = (repository: string, asked: Asked): boolean =>
-  asked.repository === null || `/${repository}`.endsWith(`/${asked.repository}`);
+const matchesRepository = (repository: string, reference: NumberReference): boolean =>
+  reference.repository === null || `/${repository}`.endsWith(`/${reference.repository}`);
 
-/** The newest round of each issue with that number. */
-const issues: PullFinder = (view, asked) =>
+/** Finds the newest round of each issue with the given number. */
+const findIssueTasks: TaskFinder = (view, reference) =>
   newestOfEachKey(
-    listed(view).filter(({ key }) => {
-      const issue = issueIn(key);
-      return issue?.number === asked.number && isNamed(issue.repository, asked);
+    listEntries(view).filter(({ key }) => {
+      const issue = parseIssueKey(key);
+      return issue?.number === reference.number && matchesRepository(issue.repository, reference);
     }),
   );
 
-/** The tasks that have opened a pull request with that number. */
-const openers: PullFinder = (view, asked) =>
+/** Finds the tasks that opened a pull request with the given number. */
+const findPullOpeners: TaskFinder = (view, reference) =>
   newestOfEachKey(
-    listed(view).filter(({ key, pull }) => {
-      if (pull?.number !== asked.number || pullIn(key)?.number === pull.number) return false;
-      const { owner, name } = referenceIn(pull.url) ?? { owner: '', name: '' };
-      // The two names differ if the repository was renamed in between.
-      return isNamed(`${owner}/${name}`.toLowerCase(), asked) || isNamed(issueIn(key)?.repository ?? '', asked);
+    listEntries(view).filter(({ key, pull }) => {
+      if (pull?.number !== reference.number || parsePullKey(key)?.number === pull.number) return false;
+      const { owner, name } = parseReference(pull.url) ?? { owner: '', name: '' };
+      // The pull request's and the issue's repository names differ if the repository was renamed in between.
+      return (
+        matchesRepository(`${owner}/${name}`.toLowerCase(), reference) ||
+        matchesRepository(parseIssueKey(key)?.repository ?? '', reference)
+      );
     }),
   );
 
-/** The newest such follow-up on each pull request with that number. */
-function followUps(isWanted: (state: TaskState) => boolean): PullFinder {
-  return (view, asked) => {
-    const latest = new Set(newestOfEachKey(listed(view)));
-    const found = view.tasks().flatMap(({ task: { id, body }, state }) => {
-      const pull = pullIn(body.key);
-      const isMeant = pull?.number === asked.number && isNamed(pull.repository, asked);
-      return isMeant && latest.has(id) && isWanted(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
+/** Returns a finder for the newest follow-up that matches `predicate`, on each pull request with the given number. */
+function followUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
+  return (view, reference) => {
+    const latest = new Set(newestOfEachKey(listEntries(view)));
+    const matches = view.tasks().flatMap(({ task: { id, body }, state }) => {
+      const pull = parsePullKey(body.key);
+      const isMatch = pull?.number === reference.number && matchesRepository(pull.repository, reference);
+      return isMatch && latest.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
     });
-    const newestFirst = found.sort((a, b) => b.createdAt - a.createdAt);
-    return [...Map.groupBy(newestFirst, ({ pull }) => pull.repository).values()].flatMap(([first]) => first?.id ?? []);
+    const newestFirst = matches.sort((a, b) => b.createdAt - a.createdAt);
+    return [...Map.groupBy(newestFirst, ({ pull }) => pull.repository).values()].flatMap(
+      ([newest]) => newest?.id ?? [],
+    );
   };
 }
 
-function newestOfEachKey(tasks: readonly Listed[]): readonly TaskId[] {
+function newestOfEachKey(tasks: readonly TaskEntry[]): readonly TaskId[] {
   const byKey = Map.groupBy(tasks, ({ key }) => key);
-  const newestFirst = (a: Listed, b: Listed): number =>
+  const newestFirst = (a: TaskEntry, b: TaskEntry): number =>
     b.round - a.round || Number(a.isDuplicate) - Number(b.isDuplicate);
   return [...byKey.values()].flatMap((rounds) => rounds.toSorted(newestFirst)[0]?.id ?? []);
 }
 
-/** A short number means an issue or a pull request, never an id: the ids that people are shown have 8 digits or more. */
-const isNumber = (text: string): boolean => /^\d{1,7}$/.test(text);
+/** A number of up to 7 digits means an issue or pull request, never an id: displayed ids have at least 8 characters. */
+const isIssueNumber = (text: string): boolean => /^\d{1,7}$/.test(text);
 
-function idsWith(view: Tasks, text: string): readonly TaskId[] {
+function findIdsByPrefix(view: TaskSource, text: string): readonly TaskId[] {
   const prefix = text.toLowerCase();
-  if (!/^[0-9a-f]{1,64}$/.test(prefix) || isNumber(prefix)) return [];
+  if (!/^[0-9a-f]{1,64}$/.test(prefix) || isIssueNumber(prefix)) return [];
   if (prefix.length === 64) return [prefix as TaskId];
-  return startingWith(view, prefix).map(({ id }) => id);
+  return entriesWithIdPrefix(view, prefix).map(({ id }) => id);
 }
 
-const startingWith = (view: Tasks, prefix: string): readonly Listed[] =>
-  listed(view).filter(({ id }) => id.startsWith(prefix));
+const entriesWithIdPrefix = (view: TaskSource, prefix: string): readonly TaskEntry[] =>
+  listEntries(view).filter(({ id }) => id.startsWith(prefix));
 
 /**
- * Says that there is no such task. A person may mean the beginning of an id that has only digits, and then this names
- * what to type. In a clone, `8719` has become `acme/shop#8719`. Numbers below 100 are left out: many ids begin with them.
+ * Formats the "no such task" message. If the number could be an all-digit id prefix, the message suggests the matching
+ * ids. Inside a clone, the CLI has already expanded `8719` to `acme/shop#8719`. Numbers below 100 get no suggestions,
+ * because too many ids start with them.
  */
-export function describeMissing(view: Tasks, typed: string): string {
-  const [, digits = null] = /(?:^|#)(\d{3,7})$/.exec(typed) ?? [];
-  const what = isNumber(typed) ? `for an issue or pull request ${typed}` : typed.slice(0, 64);
-  const meant = digits === null ? [] : startingWith(view, digits).slice(0, maxCandidates);
-  if (meant.length === 0) return `there is no task ${what}: \`peer tasks\` lists them`;
-  const which = meant.map(({ id, title }) => `${shortTask(id)} (${clipped(printable(title), 60)})`).join(' or ');
-  return `there is no task ${what}: to name a task by its id, type ${which}`;
+export function describeMissing(view: TaskSource, input: string): string {
+  const [, digits = null] = /(?:^|#)(\d{3,7})$/.exec(input) ?? [];
+  const subject = isIssueNumber(input) ? `for an issue or pull request ${input}` : input.slice(0, 64);
+  const suggestions = digits === null ? [] : entriesWithIdPrefix(view, digits).slice(0, maxCandidates);
+  if (suggestions.length === 0) return `there is no task ${subject}: \`peer tasks\` lists them`;
+  const suggestionList = suggestions
+    .map(({ id, title }) => `${shortTaskId(id)} (${clipText(sanitizeLine(title), 60)})`)
+    .join(' or ');
+  return `there is no task ${subject}: to name a task by its id, type ${suggestionList}`;
 }
 
-/** `3f9a01c2 (acme/app#9), 3f9a77b0 (a prompt)`, with enough of each id to tell them apart. */
-export function describeCandidates(view: Tasks, candidates: readonly TaskId[], typed: string): string {
-  const keys = new Map(listed(view).map(({ id, key }) => [id, key]));
+/**
+ * Formats ambiguous matches as `3f9a01c2 (acme/app#9), 3f9a77b0 (a prompt)`, with enough of each id to tell them apart.
+ */
+export function describeCandidates(view: TaskSource, candidates: readonly TaskId[], input: string): string {
+  const keys = new Map(listEntries(view).map(({ id, key }) => [id, key]));
   return candidates
     .map((id) => {
       const key = keys.get(id) ?? '';
-      const length = id.startsWith(typed) ? Math.max(8, typed.length + 4) : 8;
-      return `${id.slice(0, length)} (${keyText(key) ?? 'a prompt'})`;
+      const length = id.startsWith(input) ? Math.max(8, input.length + 4) : 8;
+      return `${id.slice(0, length)} (${formatTaskKey(key) ?? 'a prompt'})`;
     })
     .join(', ');
 }

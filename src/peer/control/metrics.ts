@@ -14,23 +14,24 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-export const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
+export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /**
- * `GET /metrics`, in Prometheus' text format. Each PC reports only its own values, so that sums over all PCs are right.
+ * Formats the response of `GET /metrics` in the Prometheus text format. Each PC reports only its own values, so that
+ * sums across PCs are correct.
  */
-export const metricsText = (service: PeerService, now: Date): string =>
-  metricsOf(service, now).map(metricText).join('');
+export const formatMetrics = (service: PeerService, now: Date): string =>
+  collectMetrics(service, now).map(formatMetric).join('');
 
-export function metricsOf(service: PeerService, now: Date): readonly Metric[] {
+export function collectMetrics(service: PeerService, now: Date): readonly Metric[] {
   const { advert, traffic, name, mesh } = nodeJson(service);
   const { peers, spend, problems } = peersJson(service);
   const tasks = service.view().tasks();
   const startedAt = service.startedAt.getTime() / 1_000;
   const connected = peers.filter((peer) => peer.connected).length;
-  const ofThisPeer = { peer: service.self, name, mesh, version: advert?.version ?? '' };
+  const infoLabels = { peer: service.self, name, mesh, version: advert?.version ?? '' };
   return [
-    gauge('issue_mesh_info', 'This peer; always 1.', [{ labels: ofThisPeer, value: 1 }]),
+    gauge('issue_mesh_info', 'This peer; always 1.', [{ labels: infoLabels, value: 1 }]),
     gauge('process_start_time_seconds', 'When the peer started, in seconds since the Unix epoch.', startedAt),
     gauge('issue_mesh_uptime_seconds', 'Seconds since the peer started.', now.getTime() / 1_000 - startedAt),
     gauge('issue_mesh_peers', 'Peers that this one knows, itself included, by whether they are connected.', [
@@ -77,7 +78,7 @@ export function metricsOf(service: PeerService, now: Date): readonly Metric[] {
   ];
 }
 
-const metric =
+const metricFactory =
   (type: Metric['type']) =>
   (name: string, help: string, value: number | readonly Sample[]): Metric => ({
     name,
@@ -85,16 +86,20 @@ const metric =
     help,
     samples: typeof value === 'number' ? [{ value }] : value,
   });
-const [gauge, counter] = [metric('gauge'), metric('counter')];
+const [gauge, counter] = [metricFactory('gauge'), metricFactory('counter')];
 
-const metricText = ({ name, type, help, samples }: Metric): string =>
-  [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...samples.map((sample) => name + sampleText(sample)), ''].join(
-    '\n',
-  );
+const formatMetric = ({ name, type, help, samples }: Metric): string =>
+  [
+    `# HELP ${name} ${help}`,
+    `# TYPE ${name} ${type}`,
+    ...samples.map((sample) => name + formatSample(sample)),
+    '',
+  ].join('\n');
 
-function sampleText({ labels = {}, value }: Sample): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`);
+function formatSample({ labels = {}, value }: Sample): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabelValue(text)}"`);
   return `${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
 }
 
-const escaped = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
+const escapeLabelValue = (text: string): string =>
+  text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');

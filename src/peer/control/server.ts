@@ -5,11 +5,11 @@ import { connect } from 'node:net';
 import { createAdaptorServer } from '@hono/node-server';
 import { messageOf } from '../../base/exit.ts';
 import type { PeerService } from '../service.ts';
-import { controlApp, type Extras, type OnStop } from './app.ts';
+import { type ControlAppDeps, createControlApp, type OnStop } from './app.ts';
 import { ControlError } from './errors.ts';
 
 export interface ControlServer {
-  /** Answers a request that did not come over the socket. */
+  /** Handles a request directly, bypassing the socket. */
   readonly fetch: RequestHandler;
   /** Closes every connection and removes the socket. */
   close(): Promise<void>;
@@ -17,75 +17,75 @@ export interface ControlServer {
 
 export type RequestHandler = (request: Request) => Response | Promise<Response>;
 
-/** How often to check that the socket is still there. Programs that clean up temporary folders remove sockets too. */
-const checkEveryMs = 5_000;
+/** How often to check that the socket file still exists. Temp folder cleaners also delete sockets. */
+const socketCheckIntervalMs = 5_000;
 
 /**
- * Serves the control API on a Unix socket that only this user can open. Replaces a socket that a killed peer left
- * behind, and creates the socket again if somebody removes it.
+ * Serves the control API on a Unix socket that only this user can open. Replaces a stale socket from a killed peer, and
+ * recreates the socket if it is deleted.
  * @throws ControlError `no-socket`.
  */
 export async function serveControl(
   service: PeerService,
   socketPath: string,
   onStop: OnStop,
-  extras?: Extras,
+  deps?: ControlAppDeps,
 ): Promise<ControlServer> {
-  const app = controlApp(service, onStop, extras);
+  const app = createControlApp(service, onStop, deps);
   const serve = async (): Promise<Server> => {
     const server = createAdaptorServer({ fetch: app.fetch }) as Server;
-    // Requests are a few kilobytes from this machine. One that takes longer is stuck.
+    // Requests are local and only a few kilobytes, so a slower request is stuck.
     server.requestTimeout = 30_000;
     await listen(server, socketPath);
     return server;
   };
-  await removeStale(socketPath);
+  await removeStaleSocket(socketPath);
   const servers = [await serve()];
   let pending: Promise<unknown> = Promise.resolve();
   const timer = setInterval(() => {
     if (lstatSync(socketPath, { throwIfNoEntry: false }) !== undefined) return;
-    // If its folder is gone too, the next interval tries again.
+    // If the socket's folder is gone too, the next tick retries.
     pending = serve().then(
       (server) => servers.push(server),
       () => {},
     );
-  }, checkEveryMs).unref();
+  }, socketCheckIntervalMs).unref();
   return {
     fetch: (request) => app.fetch(request),
     close: async () => {
       clearInterval(timer);
       await pending;
-      await Promise.all(servers.map(close));
+      await Promise.all(servers.map(closeServer));
       rmSync(socketPath, { force: true });
     },
   };
 }
 
 async function listen(server: Server, path: string): Promise<void> {
-  // The umask applies while the socket is created, so other users can never open it.
-  const mask = process.umask(0o177);
+  // Set the umask while the socket is created, so that other users can never open it.
+  const previousUmask = process.umask(0o177);
   try {
     server.listen(path);
   } finally {
-    process.umask(mask);
+    process.umask(previousUmask);
   }
   try {
     await once(server, 'listening');
   } catch (cause) {
     const fix = 'exFAT and some network drives have no sockets, so set PEER_HOME to a folder on another disk';
-    throw noSocket(path, messageOf(cause), fix);
+    throw noSocketError(path, messageOf(cause), fix);
   }
 }
 
-async function removeStale(path: string): Promise<void> {
-  const found = lstatSync(path, { throwIfNoEntry: false });
-  if (found === undefined) return;
-  if (!found.isSocket()) throw noSocket(path, 'another file has that name', 'move it away');
-  if (await isServed(path)) throw noSocket(path, 'another peer is using it', 'stop that peer first');
+async function removeStaleSocket(path: string): Promise<void> {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return;
+  if (!stats.isSocket()) throw noSocketError(path, 'another file has that name', 'move it away');
+  if (await isSocketInUse(path)) throw noSocketError(path, 'another peer is using it', 'stop that peer first');
   rmSync(path, { force: true });
 }
 
-async function isServed(path: string): Promise<boolean> {
+async function isSocketInUse(path: string): Promise<boolean> {
   const socket = connect(path);
   try {
     await once(socket, 'connect');
@@ -97,12 +97,12 @@ async function isServed(path: string): Promise<boolean> {
   }
 }
 
-export async function close(server: Server): Promise<void> {
+export async function closeServer(server: Server): Promise<void> {
   const closed = once(server, 'close');
   server.close();
   server.closeAllConnections();
   await closed;
 }
 
-const noSocket = (path: string, reason: string, fix: string): ControlError =>
+const noSocketError = (path: string, reason: string, fix: string): ControlError =>
   new ControlError('no-socket', `cannot serve the control socket ${path} (${reason}): ${fix}`);

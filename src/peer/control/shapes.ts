@@ -9,14 +9,15 @@ import { ControlErrorCodes } from './errors.ts';
 import { watchesJsonSchema } from './watch-shapes.ts';
 
 /**
- * The answers of the control API, which the commands print with `--json`. Scripts rely on them: fields may be added but
- * never renamed. Times are ISO 8601, durations are in milliseconds, money is in US dollars.
+ * Schemas of the control API's requests and responses. The CLI prints the responses with `--json`, and scripts rely on
+ * them: fields may be added but never renamed. Times are ISO 8601, durations are in milliseconds, money is in US
+ * dollars.
  */
-/** Spending on one day, in UTC. A budget is null if there is none. */
+/** Spending on one UTC day. `hereUsd` is this PC's share. A budget is null if none is set. */
 export const spendJsonSchema = z.object({
   day: z.iso.date(),
   hereUsd: z.number().nonnegative(),
-  /** As far as this peer knows. */
+  /** Total spending of the mesh, as far as this peer knows. */
   meshUsd: z.number().nonnegative(),
   dailyBudgetUsd: costUsd,
   meshDailyBudgetUsd: costUsd,
@@ -28,19 +29,19 @@ export const peersJsonSchema = z.object({
   peer: peerIdSchema,
   name: z.string(),
   mesh: z.string(),
-  /** Multiaddrs at which other PCs can dial this one. */
+  /** Multiaddrs at which other PCs can dial this PC. */
   addresses: z.array(z.string()),
   peers: z.array(peerJsonSchema),
-  /** The names of this peer and of all others ever met, by id. */
+  /** Names of this peer and of every peer it has ever met, by id. */
   names: z.record(z.string(), z.string()),
-  /** The version of this peer and of each other one that was there in the last 30 days, by id. */
+  /** Versions of this peer and of every peer seen in the last 30 days, by id. */
   versions: z.record(z.string(), z.string()).default({}),
   spend: spendJsonSchema,
-  /** Peers whose connection recently ended without a goodbye. */
+  /** Peers that recently disconnected without a goodbye message. */
   lost: z.array(z.object({ peer: peerIdSchema, name: z.string(), lostAt: time })),
-  /** Peers that were recently refused because of another protocol version. */
+  /** Peers that were recently refused because of a different protocol version. */
   refused: z.array(z.object({ peer: peerIdSchema, reason: z.string() })),
-  /** What a person must fix before the PCs can work together. `text` is one line that ends with the fix. */
+  /** Problems that a user must fix before the PCs can work together. `text` is a single line that ends with the fix. */
   problems: z.array(z.object({ type: z.string(), text: z.string() })),
 });
 export type PeersJson = z.infer<typeof peersJsonSchema>;
@@ -64,29 +65,29 @@ export const nodeJsonSchema = z.object({
 });
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
 
-/** The arguments of programs, such as git, cannot contain NUL characters. */
-const text = (most: number) =>
+/** A non-empty string without NUL characters, which are not allowed in the arguments of commands such as git. */
+const boundedText = (maxLength: number) =>
   z
     .string()
     .min(1)
-    .max(most)
+    .max(maxLength)
     .regex(/^[^\0]*$/, 'contains a NUL character');
 
-/** The body of `POST /api/tasks` as a person writes it. The fields are named like the flags of `peer submit`. */
+/** The user-facing body of `POST /api/tasks`. The fields are named after the flags of `peer submit`. */
 export const taskRequestSchema = z
   .strictObject({
-    issue: z.union([z.int().positive(), text(1_000)]).exactOptional(),
-    prompt: text(Limits.prompt).exactOptional(),
-    repo: text(1_000).exactOptional(),
+    issue: z.union([z.int().positive(), boundedText(1_000)]).exactOptional(),
+    prompt: boundedText(Limits.prompt).exactOptional(),
+    repo: boundedText(1_000).exactOptional(),
     requires: z.array(specialtySchema).min(1).max(Limits.specialties).exactOptional(),
     priority: z.enum(Priorities).default('normal'),
-    base: text(250).exactOptional(),
-    path: text(500).exactOptional(),
-    verify: text(2_000).exactOptional(),
+    base: boundedText(250).exactOptional(),
+    path: boundedText(500).exactOptional(),
+    verify: boundedText(2_000).exactOptional(),
     allowWorkflows: z.boolean().exactOptional(),
     model: modelSchema.exactOptional(),
     allComments: z.boolean().exactOptional(),
-    labels: z.array(text(Limits.label)).max(20).exactOptional(),
+    labels: z.array(boundedText(Limits.label)).max(20).exactOptional(),
     budgetUsd: budgetSchema.exactOptional(),
     timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
     again: z.boolean().default(false),
@@ -95,48 +96,50 @@ export const taskRequestSchema = z
   .meta({ oneOf: [{ required: ['issue'] }, { required: ['prompt'] }] });
 export type TaskRequest = z.infer<typeof taskRequestSchema>;
 
-/** The query of `GET /api/tasks/{id}/log`: by default the latest attempt, from its start. */
+/** The query of `GET /api/tasks/{id}/log`. Defaults to the start of the latest attempt. */
 export const logQuerySchema = z.object({
   attempt: z.coerce.number().int().positive().optional(),
   /** In bytes. */
   offset: z.coerce.number().int().nonnegative().default(0),
 });
 
-/** What the next round gets that the last one did not have. */
+/** The body of a retry: overrides for the next round. */
 export const retrySchema = z.strictObject({
   allowWorkflows: z.boolean().default(false),
-  /** What the next round may cost, and how long each of its attempts may take. Absent: as in the last round. */
+  /**
+   * Budget of the next round, and timeout of each of its attempts. Both default to the values of the previous round.
+   */
   budgetUsd: budgetSchema.exactOptional(),
   timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
   model: modelSchema.exactOptional(),
-  /** The answer to the agent's question, or words for the agent that works now. */
-  answer: text(Limits.answer).exactOptional(),
-  /** What the agent should know: the one that works now, or that of the next round. */
-  words: text(Limits.answer).exactOptional(),
+  /** The answer to the agent's question, or a note for the running agent. */
+  answer: boundedText(Limits.answer).exactOptional(),
+  /** A note for the running agent, or for the agent of the next round. */
+  words: boundedText(Limits.answer).exactOptional(),
 });
 export type Retry = z.input<typeof retrySchema>;
 
-/** The task as it is after the submission. */
+/** The task's state after the submission. */
 const view = taskJsonSchema.optional();
-/** Notes for the person who sent the request. */
+/** Notices to show to the user who sent the request. */
 const notes = z.array(z.string()).optional();
 export const submittedSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('submitted'), task: taskIdSchema, view, notes }),
-  /** The key already had a task. */
+  /** A task with this key already exists. */
   z.object({ type: z.literal('existing'), task: taskIdSchema, ended: z.boolean(), view, notes }),
-  /** Too few electors have stored it so far. The peer keeps trying. */
+  /** Too few electors have stored the task so far. The peer keeps retrying. */
   z.object({ type: z.literal('pending'), task: taskIdSchema, stored: z.int(), electors: z.int(), view, notes }),
-  /** The task is worked on, and its agent gets the words. */
+  /** The task is running, and its agent receives the text as a note. */
   z.object({ type: z.literal('noted'), task: taskIdSchema, view, notes }),
-  /** The same once a leader of the task answers. The peer keeps trying. */
+  /** The note will be delivered once the task's leader responds. The peer keeps retrying. */
   z.object({ type: z.literal('note-pending'), task: taskIdSchema, view, notes }),
-  /** `full`: too many tasks that were submitted there are open. The same request works once some of them have ended. */
+  /** `full` is set if the submitting peer has too many open tasks. The same request succeeds once some have ended. */
   z.object({ type: z.literal('refused'), reason: z.string(), full: z.literal(true).optional(), view, notes }),
 ]);
 export type Submitted = z.infer<typeof submittedSchema>;
 
-/** The task that a request was about, so that a person notices a wrong number. Older versions omit the title. */
-const taskMeant = { task: taskIdSchema, title: z.string().optional() };
+/** The task that the request resolved to, so that a user notices a mistyped number. Older versions omit the title. */
+const taskReferenceFields = { task: taskIdSchema, title: z.string().optional() };
 
 export const cancelReplySchema = z.object({
   /**
@@ -144,20 +147,20 @@ export const cancelReplySchema = z.object({
    * yet.
    */
   type: z.enum(['cancelled', 'cancel-pending', 'publishing', 'ended', 'unknown-task']),
-  ...taskMeant,
+  ...taskReferenceFields,
 });
 export type CancelReply = z.infer<typeof cancelReplySchema>;
 
-export const dismissReplySchema = z.object({ type: z.literal('dismissed'), ...taskMeant });
+export const dismissReplySchema = z.object({ type: z.literal('dismissed'), ...taskReferenceFields });
 export type DismissReply = z.infer<typeof dismissReplySchema>;
 
 export const adoptReplySchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('adopted'), ...taskMeant, givenUp: z.array(peerIdSchema) }),
-  /** A majority of its electors is reachable, so it needs no adoption. */
-  z.object({ type: z.literal('has-quorum'), ...taskMeant }),
-  z.object({ type: z.literal('refused'), ...taskMeant, reason: z.string() }),
-  z.object({ type: z.literal('ended'), ...taskMeant }),
-  z.object({ type: z.literal('unknown-task'), ...taskMeant }),
+  z.object({ type: z.literal('adopted'), ...taskReferenceFields, givenUp: z.array(peerIdSchema) }),
+  /** A majority of the electors is reachable, so the task needs no adoption. */
+  z.object({ type: z.literal('has-quorum'), ...taskReferenceFields }),
+  z.object({ type: z.literal('refused'), ...taskReferenceFields, reason: z.string() }),
+  z.object({ type: z.literal('ended'), ...taskReferenceFields }),
+  z.object({ type: z.literal('unknown-task'), ...taskReferenceFields }),
 ]);
 export type AdoptReply = z.infer<typeof adoptReplySchema>;
 
@@ -167,19 +170,19 @@ export const logReplySchema = z.union([
     text: z.string(),
     nextOffset: z.int(),
     end: z.boolean(),
-    /** When lines of `text` were written, counted from 0. Each time holds until the next. */
+    /** Timestamps for the lines of `text`, by zero-based line index. Each timestamp applies up to the next entry. */
     times: z.array(z.object({ line: z.int(), at: time })).optional(),
   }),
   z.object({ unavailable: z.string() }),
 ]);
 
 export type LogReply = z.infer<typeof logReplySchema>;
-export type LogPieceJson = Exclude<LogReply, { unavailable: string }>;
+export type LogChunkJson = Exclude<LogReply, { unavailable: string }>;
 
-/** `forMs`: the pause ends by itself after this time. */
+/** With `forMs`, the pause ends automatically after that duration. */
 export const pauseSchema = z.object({ forMs: z.int().min(1_000).max(Limits.timerMs).exactOptional() });
 
-export const workReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: time.optional() });
+export const pauseReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: time.optional() });
 
 export const healthSchema = z.object({ status: z.enum(['ok', 'stopping']), peer: peerIdSchema });
 

@@ -9,29 +9,29 @@ const time = z.iso.datetime();
 /** A repository whose issues start work automatically. */
 export const watchJsonSchema = z.object({
   repository: z.string(),
-  /** Its name in lower case before it was last renamed. */
+  /** The repository's lowercase name before its last rename. */
   formerly: z.string().exactOptional(),
   label: z.string(),
   since: time,
   /** The bots that may start work. */
   bots: z.array(z.string()),
-  /** What each issue may cost. Null = no limit. */
+  /** Budget per issue. Null means no limit. */
   budgetUsd: budgetSchema.nullable(),
-  /** The branch that pull requests go to. Absent = the default branch. */
+  /** Base branch for pull requests. Defaults to the repository's default branch. */
   base: z.string().exactOptional(),
-  /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Absent = no. */
+  /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
   autoMerge: z.boolean().exactOptional(),
-  /** The peer that asks GitHub for news, or null if none can. */
+  /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
-  /** What this PC knows about it. Null if it has no GitHub login. */
+  /** This PC's polling status, with the time of its last poll in `lastLookAt`. Null if this PC has no GitHub login. */
   here: z
     .object({
       lastLookAt: time.nullable(),
-      /** Why this PC cannot poll it now. */
+      /** Why this PC cannot poll the repository, or null if it can. */
       problem: z.string().nullable(),
-      /** Why pull requests are not merged automatically, although a person wants that. Absent = they are. */
+      /** Why auto-merge does not work although it was requested. Absent if there is no problem. */
       mergeProblem: z.string().exactOptional(),
-      /** Recent attempts to start or stop work by people who may not do so. */
+      /** Recent requests to start or stop work that were rejected. */
       refused: z.array(
         z.object({
           issue: z.int(),
@@ -48,7 +48,7 @@ export type WatchJson = z.infer<typeof watchJsonSchema>;
 
 export const watchesJsonSchema = z.object({
   watches: z.array(watchJsonSchema),
-  /** The quota of this PC's GitHub login. Null if it is unknown. */
+  /** API quota of this PC's GitHub login. Null if unknown. */
   rateLimit: z.object({ limit: z.int(), remaining: z.int(), resetAt: time }).nullable(),
 });
 export type WatchesJson = z.infer<typeof watchesJsonSchema>;
@@ -64,22 +64,22 @@ export const watchRequestSchema = z.strictObject({
   label: z.string().trim().min(1).max(50).exactOptional(),
   /** Bots that may start work too, such as `renovate[bot]` or just `renovate`. */
   bots: z.array(z.string().min(1).max(100)).max(Limits.botsPerWatch).exactOptional(),
-  /** What each issue may cost: its task and all work on its pull request together. */
+  /** Budget per issue, covering its task and all follow-ups on its pull request. */
   budgetUsd: budgetSchema.exactOptional(),
-  /** The branch that pull requests go to. */
+  /** Base branch for pull requests. */
   base: watchBaseSchema.exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. */
   autoMerge: z.boolean().exactOptional(),
-  /** Also submits the open issues that have the label now. */
+  /** Whether to also submit the open issues that already have the label. */
   backlog: z.boolean().default(false),
 });
 export type WatchRequest = z.infer<typeof watchRequestSchema>;
 
 export const watchReplySchema = z.object({
   watch: watchJsonSchema,
-  /** The tasks of issues that had the label before. */
+  /** The tasks of the issues that already had the label. */
   backlog: z.array(z.object({ issue: z.int(), task: taskIdSchema })),
-  /** Notes for the person who sent the request. */
+  /** Notices to show to the user who sent the request. */
   notes: z.array(z.string()),
 });
 export type WatchReply = z.infer<typeof watchReplySchema>;
@@ -87,7 +87,7 @@ export type WatchReply = z.infer<typeof watchReplySchema>;
 export const unwatchRequestSchema = z.strictObject({ repo });
 export const unwatchReplySchema = z.object({
   type: z.enum(['unwatched', 'not-watched']),
-  /** The repository's present name. Absent = it was not watched. */
+  /** The repository's current name. Absent if the repository was not watched. */
   repository: z.string().exactOptional(),
 });
 export type UnwatchReply = z.infer<typeof unwatchReplySchema>;

@@ -3,8 +3,8 @@ import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
-import { until } from '../until.ts';
-import { bodyOf, ControlError, checked } from './errors.ts';
+import { waitUntil } from '../until.ts';
+import { ControlError, readJsonBody, validateRequest } from './errors.ts';
 import {
   unwatchRequestSchema,
   type WatchesJson,
@@ -14,25 +14,25 @@ import {
   watchRequestSchema,
 } from './watch-shapes.ts';
 
-/** How this PC watches repositories. This interface keeps GitHub out of the control API. */
-export interface Watching {
-  /** Null if this PC has no GitHub login. */
-  here(key: WatchKey): WatchJson['here'];
+/** The watch operations that the control API needs. This interface keeps the control API independent of GitHub. */
+export interface WatchService {
+  /** Returns this PC's polling status, or null if this PC has no GitHub login. */
+  localStatus(key: WatchKey): WatchJson['here'];
   rateLimit(): WatchesJson['rateLimit'];
   /**
-   * Checks a person's request and turns it into a watch. `known` is the current watch of that repository.
+   * Validates a user's request and turns it into a watch. `existing` is the repository's current watch, if any.
    * @throws ControlError
    */
-  prepare(request: WatchRequest, known: Watch | null): Promise<{ readonly watch: Watch; readonly notes: string[] }>;
+  prepare(request: WatchRequest, existing: Watch | null): Promise<{ readonly watch: Watch; readonly notes: string[] }>;
   /** Submits the open issues that have the watch's label. @throws ControlError */
   submitBacklog(watch: Watch): Promise<Pick<WatchReply, 'backlog' | 'notes'>>;
 }
 
-const pollerMs = 3_000;
+const pollerTimeoutMs = 3_000;
 
-/** For the temporary client that a command starts if no peer runs on this PC. */
-export const notWatching: Watching = {
-  here: () => null,
+/** Stub for the temporary client that a command starts if no peer runs on this PC. */
+export const stubWatchService: WatchService = {
+  localStatus: () => null,
   rateLimit: () => null,
   prepare: async () => {
     throw new ControlError('bad-request', 'only a running peer can watch a repository: start it with `peer start`');
@@ -40,35 +40,37 @@ export const notWatching: Watching = {
   submitBacklog: async () => ({ backlog: [], notes: [] }),
 };
 
-export const watchesJson = (service: PeerService, watching: Watching): WatchesJson => ({
+export const watchesJson = (service: PeerService, watchService: WatchService): WatchesJson => ({
   watches: service
     .view()
     .watches()
-    .map((view) => watchJson(view, watching)),
-  rateLimit: watching.rateLimit(),
+    .map((view) => watchJson(view, watchService)),
+  rateLimit: watchService.rateLimit(),
 });
 
-/** The repositories that no PC polls now, and why. While one does, nothing needs a person. */
+/** Lists the repositories that no PC polls, with the reason. A repository that has a poller needs no attention. */
 export function watchProblems(
   service: PeerService,
-  watching: Watching,
+  watchService: WatchService,
 ): readonly { readonly type: string; readonly text: string }[] {
-  const stopped =
-    watching === notWatching
+  const unpolled =
+    watchService === stubWatchService
       ? []
       : service
           .view()
           .watches()
           .filter(({ poller }) => poller === null);
-  return stopped.flatMap(({ key, watch: { owner, name } }) => {
-    const here = watching.here(key);
-    const why =
-      here === null ? 'this PC has no GitHub login, and `peer watch` on the others says why they cannot' : here.problem;
-    return why === null ? [] : { type: 'watch', text: `no PC watches ${owner}/${name}: ${why}` };
+  return unpolled.flatMap(({ key, watch: { owner, name } }) => {
+    const status = watchService.localStatus(key);
+    const reason =
+      status === null
+        ? 'this PC has no GitHub login, and `peer watch` on the others says why they cannot'
+        : status.problem;
+    return reason === null ? [] : { type: 'watch', text: `no PC watches ${owner}/${name}: ${reason}` };
   });
 }
 
-const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watching: Watching): WatchJson => ({
+const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchService: WatchService): WatchJson => ({
   repository: `${watch.owner}/${watch.name}`,
   label: watch.label,
   since: new Date(watch.since).toISOString(),
@@ -78,45 +80,50 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watching: 
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
   poller: poller && { peer: poller.peer, name: poller.name },
-  here: watching.here(key),
+  here: watchService.localStatus(key),
 });
 
-/** Adds the routes for watched repositories. */
-export function watchRoutes(app: Hono, service: PeerService, watching: Watching): void {
-  app.get('/api/watches', (c) => c.json(watchesJson(service, watching)));
+export function addWatchRoutes(app: Hono, service: PeerService, watchService: WatchService): void {
+  app.get('/api/watches', (c) => c.json(watchesJson(service, watchService)));
   app.post('/api/watches', async (c) => {
-    const request = checked(watchRequestSchema, await bodyOf(c));
-    return c.json(await addWatch(service, watching, request));
+    const request = validateRequest(watchRequestSchema, await readJsonBody(c));
+    return c.json(await addWatch(service, watchService, request));
   });
   app.post('/api/unwatch', async (c) => {
-    const { repo } = checked(unwatchRequestSchema, await bodyOf(c));
-    const found = watchOf(service, repo);
-    const reply = await service.command({ type: 'unwatch', key: found?.key ?? keyOf(repo) });
-    return c.json({ ...reply, ...(found !== undefined && { repository: `${found.watch.owner}/${found.watch.name}` }) });
+    const { repo } = validateRequest(unwatchRequestSchema, await readJsonBody(c));
+    const existing = findWatch(service, repo);
+    const reply = await service.command({ type: 'unwatch', key: existing?.key ?? parseWatchKey(repo) });
+    return c.json({
+      ...reply,
+      ...(existing !== undefined && { repository: `${existing.watch.owner}/${existing.watch.name}` }),
+    });
   });
 }
 
-function keyOf(repo: string): WatchKey {
+function parseWatchKey(repo: string): WatchKey {
   const [owner = '', name = ''] = repo.split('/');
   return watchKeyOf({ owner, name });
 }
 
-/** The watch of the repository that has this name, or else of the one that had it last. */
-function watchOf(service: PeerService, repo: string): WatchView | undefined {
+/** Finds a watch by the repository's current name, or else by its former name. */
+function findWatch(service: PeerService, repo: string): WatchView | undefined {
   const watches = service.view().watches();
-  return watches.find(({ key }) => key === keyOf(repo)) ?? watches.find(({ watch }) => watch.formerly === keyOf(repo));
+  return (
+    watches.find(({ key }) => key === parseWatchKey(repo)) ??
+    watches.find(({ watch }) => watch.formerly === parseWatchKey(repo))
+  );
 }
 
-async function addWatch(service: PeerService, watching: Watching, request: WatchRequest): Promise<WatchReply> {
-  const { watch, notes } = await watching.prepare(request, watchOf(service, request.repo)?.watch ?? null);
+async function addWatch(service: PeerService, watchService: WatchService, request: WatchRequest): Promise<WatchReply> {
+  const { watch, notes } = await watchService.prepare(request, findWatch(service, request.repo)?.watch ?? null);
   const reply = await service.command({ type: 'watch', watch });
   if (reply.type === 'too-many-watches') {
     throw new ControlError('conflict', 'the mesh watches 200 repositories: end one with `peer unwatch --repo R`');
   }
   const repo = `${watch.owner}/${watch.name}`;
-  // The PCs need a moment to check whether they can poll it.
-  await until(service, () => watchOf(service, repo)?.poller != null, pollerMs);
-  const submitted = request.backlog ? await watching.submitBacklog(watch) : { backlog: [], notes: [] };
-  const view = watchOf(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
-  return { watch: watchJson(view, watching), ...submitted, notes: [...notes, ...submitted.notes] };
+  // Wait briefly while the PCs check whether they can poll the repository.
+  await waitUntil(service, () => findWatch(service, repo)?.poller != null, pollerTimeoutMs);
+  const backlogResult = request.backlog ? await watchService.submitBacklog(watch) : { backlog: [], notes: [] };
+  const view = findWatch(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
+  return { watch: watchJson(view, watchService), ...backlogResult, notes: [...notes, ...backlogResult.notes] };
 }

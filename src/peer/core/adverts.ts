@@ -7,26 +7,25 @@ import type { Bidder } from './worker/bidder.ts';
 import type { Funds } from './worker/funds.ts';
 import type { Worker } from './worker/worker.ts';
 
-/** Status changes are collected for this long before they are gossiped. */
-const statusDelayMs = 1_000;
-/** Gossip can get lost, so a new status is sent this many times. */
-const timesTold = 3;
-/** After that, neighbours need it only to compare the clocks. */
-const quietIntervals = 8;
+/** Status changes are batched for this duration before they are gossiped. */
+const statusDebounceMs = 1_000;
+/** Gossip can get lost, so each new status is sent this many times. */
+const newStatusSendCount = 3;
+/** An unchanged advert is resent every this many intervals. Neighbours need it only to compare clocks. */
+const idleResendIntervals = 8;
 
-/** Sends this peer's advert on change and at an interval, and applies the adverts of other peers. */
+/** Sends this peer's advert on change and periodically, and applies the adverts of other peers. */
 export class Adverts {
   readonly #membership: Membership;
   readonly #worker: Worker;
   readonly #bidder: Bidder;
   readonly #funds: Funds;
   readonly #pollers: Pollers;
-  #advertised: AdvertStatus | null = null;
-  /** The name that new neighbours hear in a greeting, or that all have been told since. */
-  #toldName: string;
-  /** How many intervals have passed since the status last changed. */
-  #quietFor = 0;
-  #changeTimerSet = false;
+  #lastAdvertised: AdvertStatus | null = null;
+  /** The name that other peers currently have for this peer, from its greeting or its last advert. */
+  #advertisedName: string;
+  #intervalsSinceChange = 0;
+  #isDebouncing = false;
 
   constructor(membership: Membership, worker: Worker, bidder: Bidder, funds: Funds, pollers: Pollers) {
     this.#membership = membership;
@@ -34,74 +33,86 @@ export class Adverts {
     this.#bidder = bidder;
     this.#funds = funds;
     this.#pollers = pollers;
-    this.#toldName = membership.name;
+    this.#advertisedName = membership.name;
   }
 
-  /** A peer that is not connected to all others must show them that it is there. */
+  /**
+   * Advertises when due. If the mesh is not fully connected, adverts also prove that this peer is alive, so each
+   * interval sends one.
+   */
   onIntervalTimer(step: Step): void {
-    this.#quietFor += 1;
-    const { isComplete } = this.#membership;
-    const isDue = (!isComplete && this.#quietFor < timesTold) || this.#quietFor % quietIntervals === 0;
-    const isNews = !isEqual(this.status(step.wallMs), this.#advertised);
-    if (isDue || isNews || this.#membership.audience('summary') === null) this.#advertise(step);
-    step.setTimer({ type: 'advert' }, this.#membership.advertEveryMs());
+    this.#intervalsSinceChange += 1;
+    const { isFullyConnected } = this.#membership;
+    const isDue =
+      (!isFullyConnected && this.#intervalsSinceChange < newStatusSendCount) ||
+      this.#intervalsSinceChange % idleResendIntervals === 0;
+    const hasChanged = !isEqual(this.status(step.wallMs), this.#lastAdvertised);
+    if (isDue || hasChanged || this.#membership.directRecipients('summary') === null) this.#advertise(step);
+    step.setTimer({ type: 'advert' }, this.#membership.advertIntervalMs());
   }
 
   onChangeTimer(step: Step): void {
-    this.#changeTimerSet = false;
-    if (!isSameStatus(this.status(step.wallMs), this.#advertised)) this.#advertise(step);
+    this.#isDebouncing = false;
+    if (!isSameStatus(this.status(step.wallMs), this.#lastAdvertised)) this.#advertise(step);
   }
 
-  /** A burst of changes leads to one advert, or to none if the last one undoes the others. */
-  considerChange(step: Step): void {
+  /** Debounces status changes: a burst produces one advert, or none if the changes cancel out. */
+  advertiseIfChanged(step: Step): void {
     const status = this.status(step.wallMs);
-    if (status.name !== this.#toldName || isUrgent(status, this.#advertised)) return this.#advertise(step, true);
-    if (this.#changeTimerSet || isSameStatus(status, this.#advertised)) return;
-    this.#changeTimerSet = true;
-    step.setTimer({ type: 'status' }, statusDelayMs);
+    if (status.name !== this.#advertisedName || isUrgent(status, this.#lastAdvertised))
+      return this.#advertise(step, true);
+    if (this.#isDebouncing || isSameStatus(status, this.#lastAdvertised)) return;
+    this.#isDebouncing = true;
+    step.setTimer({ type: 'status' }, statusDebounceMs);
   }
 
   onAdvert(from: PeerId, advert: Advert, step: Step): void {
-    if (this.#membership.heard(from, advert, step)) this.greeted(advert);
+    if (this.#membership.applyAdvert(from, advert, step)) this.recordPeerFunds(advert);
   }
 
-  /** The peer's spending today counts towards the mesh's budget, and a limit of its account may apply here too. */
-  greeted({ peer, spentToday, account }: Advert): void {
-    this.#funds.spending.heard(peer, spentToday);
-    this.#funds.heardLimit(peer, account);
+  /**
+   * Records a peer's spending today, which counts towards the mesh budget, and its account's usage limit, which may
+   * apply here too.
+   */
+  recordPeerFunds({ peer, spentToday, account }: Advert): void {
+    this.#funds.spending.recordRemote(peer, spentToday);
+    this.#funds.setRemoteLimit(peer, account);
   }
 
   #advertise(step: Step, isUrgent = false): void {
     const status = this.status(step.wallMs);
-    if (!isEqual(status, this.#advertised)) this.#quietFor = 0;
-    this.#advertised = status;
-    this.#toldName = status.name;
+    if (!isEqual(status, this.#lastAdvertised)) this.#intervalsSinceChange = 0;
+    this.#lastAdvertised = status;
+    this.#advertisedName = status.name;
     this.#membership.advertise(status, isUrgent, step);
   }
 
   status(now: WallMs): AdvertStatus {
     const { running } = this.#worker;
-    const { name, circle } = this.#membership;
+    const { name, membershipHash } = this.#membership;
     const { polls } = this.#pollers;
-    const unavailable = this.#bidder.unavailable(now);
+    const unavailable = this.#bidder.unavailability(now);
     return {
       name,
       running,
       unavailable,
-      ...this.#funds.advertised(now),
+      ...this.#funds.toAdvert(now),
       ...(polls.length > 0 && { polls }),
-      ...(circle !== null && { circle }),
+      ...(membershipHash !== null && { circle: membershipHash }),
     };
   }
 }
 
 const isEqual = (a: AdvertStatus, b: AdvertStatus | null): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-/** Sent at once, as is a new name: a peer at its usage limit is about to offer its tasks to others. */
+/**
+ * Whether the usage limit changed. That is advertised immediately, because a peer at its limit is about to offer its
+ * tasks to others.
+ */
 const isUrgent = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null && a.account?.limit?.until !== b.account?.limit?.until;
 
-/** Ignores spending, which changes with every model call: it goes out with the next advert. */
+/** Ignores spending, which changes with every model call and is sent with the next advert anyway. */
 const isSameStatus = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null &&
   a.name === b.name &&

@@ -6,7 +6,7 @@ import type { Step } from './step/step.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';
 
-interface DrainParts {
+interface DrainDeps {
   readonly bidder: Bidder;
   readonly worker: Worker;
   readonly seats: Seats;
@@ -16,39 +16,39 @@ interface DrainParts {
 }
 
 /**
- * A peer that is about to stop accepts nothing new and hands over its attempts, then its seats, and last its leases. It
- * keeps its leases until the end, so that it can record the handover.
+ * Graceful shutdown. The peer accepts no new work, and hands over its attempts, then its elector seats, and finally its
+ * leases. The leases go last, because the peer needs them to record the handover.
  */
 export class Drain {
-  readonly #parts: DrainParts;
-  #command: CommandId | null = null;
+  readonly #deps: DrainDeps;
+  #pendingCommand: CommandId | null = null;
 
-  constructor(parts: DrainParts) {
-    this.#parts = parts;
+  constructor(deps: DrainDeps) {
+    this.#deps = deps;
   }
 
   begin(id: CommandId, step: Step): void {
-    const { bidder, worker, generations, leaders, drainMs } = this.#parts;
-    this.#command = id;
+    const { bidder, worker, generations, leaders, drainMs } = this.#deps;
+    this.#pendingCommand = id;
     bidder.drain();
     worker.drain(step);
     generations.leave(step);
-    leaders.considerAll(step);
+    leaders.reevaluateAll(step);
     step.setTimer({ type: 'drain' }, drainMs);
   }
 
-  /** Called after every step. */
-  consider(step: Step): void {
-    const { worker, seats } = this.#parts;
-    if (this.#command !== null && worker.isIdle && seats.areHandedOver()) this.end(step);
+  /** Finishes the drain if everything is handed over. Called after every step. */
+  finishIfDone(step: Step): void {
+    const { worker, seats } = this.#deps;
+    if (this.#pendingCommand !== null && worker.isIdle && seats.areHandedOver()) this.finish(step);
   }
 
-  /** Everything is handed over, or time is up. */
-  end(step: Step): void {
-    if (this.#command === null) return;
-    const id = this.#command;
-    this.#command = null;
-    this.#parts.leaders.drain(step);
+  /** Releases the leases and answers the drain command. Called when everything is handed over, or on timeout. */
+  finish(step: Step): void {
+    if (this.#pendingCommand === null) return;
+    const id = this.#pendingCommand;
+    this.#pendingCommand = null;
+    this.#deps.leaders.drain(step);
     step.reply(id, { type: 'drained' });
   }
 }

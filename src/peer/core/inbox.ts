@@ -1,11 +1,11 @@
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { Machines } from './machines.ts';
-import type { Received, ReceivedGossip } from './step/io.ts';
+import type { ReceivedGossip, ReceivedMessage } from './step/io.ts';
 import type { Step } from './step/step.ts';
 import { isOld } from './tasks/age.ts';
 
-/** Passes a message to the state machine that handles it, and to those that must react to the change. */
-export function takeMessage(machines: Machines, from: PeerId, message: Received, step: Step): void {
+/** Dispatches a message to the state machine that handles it, and to those that must react to the resulting change. */
+export function dispatchMessage(machines: Machines, from: PeerId, message: ReceivedMessage, step: Step): void {
   const { registers, seats, generations, leaders, worker, bidder, news, submissions, requests, sync } = machines;
   switch (message.type) {
     case 'task':
@@ -13,7 +13,7 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
     case 'stored':
       return submissions.onStored(from, message.task, step);
     case 'need-task':
-      return giveTask(machines, from, message.task, step);
+      return sendTaskRecord(machines, from, message.task, step);
     case 'preflight':
       return step.send(from, { type: 'preflight-ok', nonce: message.nonce });
     case 'preflight-ok':
@@ -29,7 +29,7 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
       return;
     case 'promise':
     case 'prepare-reject':
-      // An elector that answers has the task on disk.
+      // An elector's reply implies that it has the task on disk.
       submissions.onStored(from, message.task, step);
       return leaders.onElection(from, message, step);
     case 'accepted':
@@ -45,7 +45,7 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
       return generations.onMessage(from, message, step);
     case 'leaving':
       generations.onMessage(from, message, step);
-      return leaders.considerAll(step);
+      return leaders.reevaluateAll(step);
     case 'call': {
       const entry = machines.catalogue.get(message.task);
       if (entry === undefined) return machines.catalogue.requestRecord(from, message.task, step);
@@ -53,17 +53,17 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
     }
     case 'answer':
       seats.onAnswer(from, message, step);
-      return leaders.consider(message.task, step);
+      return leaders.reevaluate(message.task, step);
     case 'assign':
-      bidder.settled(message.task);
+      bidder.onSettled(message.task);
       return worker.onAssign(
         from,
         message,
-        { mayStart: bidder.mayStart(step.wallMs), mustTest: bidder.mustTest(message.task) },
+        { mayStart: bidder.canStart(step.wallMs), mustTest: bidder.mustTest(message.task) },
         step,
       );
     case 'report':
-      return worker.onReport(from, message, step);
+      return worker.onReportRequest(from, message, step);
     case 'heartbeat':
     case 'publish-request':
     case 'outcome':
@@ -76,10 +76,10 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
       return worker.onOutcomeAck(message, step);
     case 'cancel':
       seats.onCancel(from, message, step);
-      return leaders.consider(message.task, step);
+      return leaders.reevaluate(message.task, step);
     case 'note':
       seats.onNote(from, message, step);
-      return leaders.consider(message.task, step);
+      return leaders.reevaluate(message.task, step);
     case 'take':
       return worker.onTake(message, step);
     case 'note-answer':
@@ -97,13 +97,13 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
     case 'members':
       return machines.members.onMembers(from, message.members, message, step);
     case 'incompatible-peer':
-      return machines.incompatible.onTold(message, step);
+      return machines.incompatible.onRelayed(message, step);
     case 'summary':
       return news.onSummary(from, message.summary, step);
     case 'committed':
       return news.onCommitted(from, message, step);
     case 'need-summary':
-      return registers.tellNews(from, message.task, step);
+      return registers.sendSummary(from, message.task, step);
     case 'tombstone':
       return machines.pruning.onTombstone(message.tombstone, step);
     case 'submit': {
@@ -116,24 +116,32 @@ export function takeMessage(machines: Machines, from: PeerId, message: Received,
     case 'progress':
     case 'watch':
     case 'pulls':
-      return takeGossip(machines, from, message, step);
+      return dispatchGossip(machines, from, message, step);
     default:
       return message satisfies never;
   }
 }
 
-/** An elector without the record could not handle earlier messages, so they are sent again after the record. */
-function giveTask({ config, catalogue, generations, leaders }: Machines, to: PeerId, id: TaskId, step: Step): void {
+/**
+ * Sends a task's record to a peer that lacks it, then resends the messages that the peer could not handle without the
+ * record.
+ */
+function sendTaskRecord(
+  { config, catalogue, generations, leaders }: Machines,
+  to: PeerId,
+  id: TaskId,
+  step: Step,
+): void {
   const entry = catalogue.get(id);
-  const hasMovedThere = entry?.state.generation?.electorate.includes(to) ?? false;
-  const isRefused = entry === undefined || (isOld(entry.task, step, config.timing) && !hasMovedThere);
-  if (isRefused) return catalogue.tellEnd(to, id, step);
+  const isRecipientElector = entry?.state.generation?.electorate.includes(to) ?? false;
+  const isRefused = entry === undefined || (isOld(entry.task, step, config.timing) && !isRecipientElector);
+  if (isRefused) return catalogue.sendTombstone(to, id, step);
   step.send(to, { type: 'task', record: entry.task.signed });
   generations.moves.onElectorReady(id, to, step);
   leaders.onElectorReady(id, to, step);
 }
 
-export function takeGossip(machines: Machines, from: PeerId, gossip: ReceivedGossip, step: Step): void {
+export function dispatchGossip(machines: Machines, from: PeerId, gossip: ReceivedGossip, step: Step): void {
   const { catalogue, adverts, news } = machines;
   switch (gossip.type) {
     case 'task':
@@ -143,9 +151,9 @@ export function takeGossip(machines: Machines, from: PeerId, gossip: ReceivedGos
     case 'summary':
       return news.onSummary(from, gossip.summary, step);
     case 'progress':
-      return catalogue.progress(gossip.task, gossip.attempt, gossip.progress, step);
+      return catalogue.updateProgress(gossip.task, gossip.attempt, gossip.progress, step);
     case 'watch':
-      return machines.watches.learn([gossip.entry], step);
+      return machines.watches.applyRemote([gossip.entry], step);
     case 'pulls':
       return machines.resolutions.onPulls(gossip.pulls, step);
   }

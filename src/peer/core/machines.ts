@@ -3,19 +3,19 @@ import type { Now } from '../../protocol/values/ids.ts';
 import { Adverts } from './adverts.ts';
 import { Drain } from './drain.ts';
 import { Generations } from './electors/generations.ts';
-import { Healing } from './electors/healing.ts';
-import type { Parts } from './electors/parts.ts';
+import { ElectorateHealer } from './electors/healing.ts';
+import type { ElectorDeps } from './electors/parts.ts';
 import { Registers } from './electors/registers.ts';
 import { Seats } from './electors/seats.ts';
 import { Leaders } from './leader/leaders.ts';
 import { Members } from './mesh/members.ts';
 import { Membership } from './mesh/membership.ts';
-import { News } from './news.ts';
+import { TaskUpdates } from './news.ts';
 import { Pruning } from './pruning.ts';
 import { Requests } from './requests/requests.ts';
 import { Submissions } from './requests/submissions.ts';
 import type { CoreConfig } from './step/io.ts';
-import type { Stored } from './step/stored.ts';
+import type { StoredState } from './step/stored.ts';
 import { Catalogue } from './tasks/catalogue.ts';
 import { Sync } from './tasks/sync.ts';
 import { IncompatiblePeers } from './watches/incompatible-peers.ts';
@@ -27,8 +27,8 @@ import { Bidder } from './worker/bidder.ts';
 import { Funds } from './worker/funds.ts';
 import { Worker } from './worker/worker.ts';
 
-/** The state machines of one peer. Each knows only those that it was constructed with; the core knows all of them. */
-export interface Machines extends Parts {
+/** The state machines of one peer. Each machine knows only its constructor arguments. Only `Core` knows all of them. */
+export interface Machines extends ElectorDeps {
   readonly members: Members;
   readonly seats: Seats;
   readonly generations: Generations;
@@ -36,7 +36,7 @@ export interface Machines extends Parts {
   readonly funds: Funds;
   readonly worker: Worker;
   readonly bidder: Bidder;
-  readonly news: News;
+  readonly news: TaskUpdates;
   readonly pruning: Pruning;
   readonly submissions: Submissions;
   readonly requests: Requests;
@@ -50,18 +50,18 @@ export interface Machines extends Parts {
   readonly drain: Drain;
 }
 
-/** `tasks` are the stored records, decoded. */
-export function assemble(config: CoreConfig, stored: Stored, tasks: readonly Task[], now: Now): Machines {
+/** Creates and wires the state machines. `tasks` are the decoded task records from the store. */
+export function createMachines(config: CoreConfig, stored: StoredState, tasks: readonly Task[], now: Now): Machines {
   const membership = new Membership(config, stored, now.monoMs);
   const members = new Members(config, membership);
   const catalogue = new Catalogue(stored, tasks, membership, config.openTasks);
   const registers = new Registers(config, catalogue, stored, now);
-  const healing = new Healing(config.timing, membership, config.random);
-  const parts: Parts = { config, catalogue, membership, registers, healing };
-  const seats = new Seats(parts);
+  const healing = new ElectorateHealer(config.timing, membership, config.random);
+  const deps: ElectorDeps = { config, catalogue, membership, registers, healing };
+  const seats = new Seats(deps);
   const requests = new Requests(config, catalogue, membership);
-  const generations = new Generations(parts, seats, requests);
-  const leaders = new Leaders(parts, seats, generations.moves);
+  const generations = new Generations(deps, seats, requests);
+  const leaders = new Leaders(deps, seats, generations.moves);
   const funds = new Funds(config, stored);
   const worker = new Worker(config, catalogue, funds);
   const bidder = new Bidder(config, catalogue, membership, worker, funds);
@@ -70,10 +70,10 @@ export function assemble(config: CoreConfig, stored: Stored, tasks: readonly Tas
   const pollers = new Pollers(config, membership, watches, incompatible, now.monoMs);
   const pulls = new Pulls(config.timing, catalogue, watches);
   const resolutions = new Resolutions(catalogue, pulls);
-  const pruning = new Pruning(parts, { seats, leaders, worker, bidder, resolutions }, pulls);
-  const news = new News(parts, { seats, generations, leaders, worker, bidder, pruning });
+  const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
+  const news = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   return {
-    ...parts,
+    ...deps,
     members,
     seats,
     generations,

@@ -6,21 +6,21 @@ import { compareMaybeStamps } from '../../protocol/summary.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { MonoMs, TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { Parts } from './electors/parts.ts';
+import type { ElectorDeps } from './electors/parts.ts';
 import type { Seats } from './electors/seats.ts';
 import type { Leaders } from './leader/leaders.ts';
 import type { Step } from './step/step.ts';
-import { isAbandoned, isToBePruned } from './tasks/age.ts';
-import type { Entry } from './tasks/catalogue.ts';
-import { isWorkKept, isWorkLeft } from './tasks/saved-work.ts';
-import { surplusOf } from './tasks/surplus.ts';
+import { isAbandoned, isPrunable } from './tasks/age.ts';
+import type { CatalogueEntry } from './tasks/catalogue.ts';
+import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
+import { findSurplusTasks } from './tasks/surplus.ts';
 import type { Pulls } from './watches/pulls.ts';
 import type { Resolutions } from './watches/resolutions.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';
 
-/** The state machines that keep data about a task. */
-interface Holders {
+/** The state machines that hold per-task data. */
+interface TaskDataOwners {
   readonly seats: Seats;
   readonly leaders: Leaders;
   readonly worker: Worker;
@@ -28,128 +28,129 @@ interface Holders {
   readonly resolutions: Resolutions;
 }
 
-/** By then, all peers that are there know that a task has ended. */
-const knownAfterMs = 60_000;
+/** Time for a task's end to reach all online peers. Surplus tasks are not pruned earlier. */
+const endPropagationMs = 60_000;
 
 /**
- * Tasks that have ended are kept for a while and then pruned to a tombstone: everything else about them is forgotten.
+ * Garbage-collects tasks. An ended task is kept for a while and then replaced by a tombstone.
  *
- *   ended → pruned, 30 days later, or earlier if many others have ended since
- *   any → pruned, when a tombstone arrives that is newer than what is known
- *   abandoned → forgotten               an old record that nobody has ever led, and no peer would accept any more
+ * - ended → pruned: after 30 days, or earlier if many other tasks have ended since
+ * - any → pruned: when a tombstone arrives that is newer than the local state
+ * - abandoned → deleted: an old record that never had a leader and that no peer would accept any more
  *
- * A task is either known or pruned, never both. Its record is not accepted again.
+ * A task is either known or pruned, never both. A pruned task's record is not accepted again.
  */
 export class Pruning {
-  readonly #parts: Parts;
-  readonly #holders: Holders;
+  readonly #deps: ElectorDeps;
+  readonly #owners: TaskDataOwners;
   readonly #pulls: Pulls;
   /**
-   * For each abandoned record: since when a majority of its electors has been up. If they store the task, it will soon
-   * have a leader.
+   * For each abandoned record, the time since which a majority of its electors has been up. If those electors store the
+   * task, it will soon get a leader.
    */
-  readonly #abandoned = new Map<TaskId, MonoMs>();
-  /** Ended tasks whose checkpoints were removed because no retry or follow-up can use them any more. */
-  readonly #cleared = new Set<TaskId>();
+  readonly #abandonedSince = new Map<TaskId, MonoMs>();
+  /** Ended tasks whose checkpoints were deleted because no retry or follow-up can use them any more. */
+  readonly #checkpointsDeleted = new Set<TaskId>();
 
-  constructor(parts: Parts, holders: Holders, pulls: Pulls) {
-    this.#parts = parts;
-    this.#holders = holders;
+  constructor(deps: ElectorDeps, owners: TaskDataOwners, pulls: Pulls) {
+    this.#deps = deps;
+    this.#owners = owners;
     this.#pulls = pulls;
   }
 
-  /** Called every few seconds to find tasks that have ended and tasks that are old enough to prune. */
+  /** Cleans up after ended tasks and prunes old tasks. Called every few seconds. */
   check(step: Step): void {
-    const { catalogue, config } = this.#parts;
-    const continuable = new Set(this.#pulls.continuable(step).values());
+    const { catalogue, config } = this.#deps;
+    const continuable = new Set(this.#pulls.continuableTasks(step).values());
     for (const entry of catalogue.all()) {
-      if (isAbandoned(entry, step, config.timing)) this.#giveUp(entry, step);
-      else this.#abandoned.delete(entry.task.id);
+      if (isAbandoned(entry, step, config.timing)) this.#expireAbandoned(entry, step);
+      else this.#abandonedSince.delete(entry.task.id);
       if (!isTerminal(entry.state)) continue;
-      this.#holders.leaders.forget(entry.task.id, step);
-      this.#holders.seats.onEnded(entry.task.id);
-      this.#holders.resolutions.store(entry, step);
-      if (!continuable.has(entry)) this.#considerWork(entry, step);
-      if (isToBePruned(entry, step, config.timing)) this.#prune(entry, step);
+      this.#owners.leaders.onTaskEnded(entry.task.id, step);
+      this.#owners.seats.onEnded(entry.task.id);
+      this.#owners.resolutions.persist(entry, step);
+      if (!continuable.has(entry)) this.#expireCheckpoints(entry, step);
+      if (isPrunable(entry, step, config.timing)) this.#prune(entry, step);
     }
     this.#pruneSurplus(step);
   }
 
-  /** A year of work must not slow a peer down, or fill its memory. */
+  /** Caps the number of ended tasks, so that a year of work does not slow the peer down or fill its memory. */
   #pruneSurplus(step: Step): void {
-    const { catalogue, config } = this.#parts;
+    const { catalogue, config } = this.#deps;
     const ended = catalogue.all().flatMap((entry) => {
       const endedAt = endTimeOf(entry.task.body, entry.state);
-      const isKnown = endedAt !== null && step.wallMs - endedAt >= knownAfterMs;
-      return isKnown ? [{ id: entry.task.id, endedAt, entry }] : [];
+      const hasPropagated = endedAt !== null && step.wallMs - endedAt >= endPropagationMs;
+      return hasPropagated ? [{ id: entry.task.id, endedAt, entry }] : [];
     });
-    const surplus = surplusOf(
+    const surplus = findSurplusTasks(
       ended,
       config.endedKept ?? Limits.endedTasks,
-      ({ id, entry }) => isWorkKept(id, catalogue, step, config.timing) || this.#pulls.isUnderReview(entry, step),
+      ({ id, entry }) => shouldKeepWork(id, catalogue, step, config.timing) || this.#pulls.isUnderReview(entry, step),
     );
     for (const { entry } of surplus) this.#prune(entry, step);
   }
 
-  /** Another peer has pruned the task. Its end replaces an open task and any older end known here. */
+  /** Handles another peer's tombstone. The tombstone replaces an open task or an older end stored here. */
   onTombstone(tombstone: Tombstone, step: Step): void {
-    const { catalogue } = this.#parts;
+    const { catalogue } = this.#deps;
     const entry = catalogue.get(tombstone.task);
     if (entry !== undefined && compareMaybeStamps(entry.stamp, tombstone.stamp) >= 0) return;
-    const isNews = catalogue.tombstones.add(tombstone, step);
-    if (entry !== undefined) this.#forget(entry, step);
-    if (!isNews && entry === undefined) return;
+    const isNewTombstone = catalogue.tombstones.add(tombstone, step);
+    if (entry !== undefined) this.#deleteTask(entry, step);
+    if (!isNewTombstone && entry === undefined) return;
     step.emit({ type: 'task', task: tombstone.task });
-    for (const { task } of catalogue.withKey(tombstone.key)) this.#holders.seats.considerTurn(task.id, step);
+    for (const { task } of catalogue.withKey(tombstone.key)) this.#owners.seats.scheduleTurn(task.id, step);
   }
 
   /**
-   * abandoned → forgotten, unless the task gets a leader once a majority of its electors is up. Until then they may all
-   * store it: after a clock was set, a record of today can look old. A vote for a lease is kept while that lease may be
+   * abandoned → deleted, unless the task gets a leader once a majority of its electors is up. Until then, the electors
+   * may still store the task: after a clock change, a new record can look old. A vote is kept while its lease may be
    * held.
    */
-  #giveUp(entry: Entry, step: Step): void {
+  #expireAbandoned(entry: CatalogueEntry, step: Step): void {
     const { id, body } = entry.task;
-    const register = this.#parts.registers.current(id);
+    const register = this.#deps.registers.current(id);
     const isLeased = register !== undefined && liveLease(register.acceptor, step.monoMs) !== null;
     const { electorate } = body;
-    const up = electorate.filter((peer) => this.#parts.membership.isUp(peer));
-    const canBegin = !isLeased && up.length >= majorityOf(electorate.length);
-    const since = (canBegin ? this.#abandoned.get(id) : undefined) ?? step.monoMs;
-    this.#abandoned.set(id, since);
-    if (step.monoMs - since < this.#parts.config.timing.healAfterMs) return;
+    const upElectors = electorate.filter((peer) => this.#deps.membership.isUp(peer));
+    const canElectLeader = !isLeased && upElectors.length >= majorityOf(electorate.length);
+    const since = (canElectLeader ? this.#abandonedSince.get(id) : undefined) ?? step.monoMs;
+    this.#abandonedSince.set(id, since);
+    if (step.monoMs - since < this.#deps.config.timing.healAfterMs) return;
     step.emit({ type: 'never-begun', task: id, key: body.key, title: body.title });
-    this.#forget(entry, step);
+    this.#deleteTask(entry, step);
     step.emit({ type: 'task', task: id });
   }
 
-  /** The saved work of a failed task is kept for as long as a retry can continue from it. */
-  #considerWork({ task: { id, body }, state }: Entry, step: Step): void {
-    if (!isWorkLeft(state) || (state.checkpoint ?? handoverOf(body)) === null || this.#cleared.has(id)) return;
-    const { catalogue, config } = this.#parts;
-    if (isWorkKept(id, catalogue, step, config.timing)) return;
-    this.#cleared.add(id);
-    step.forgetCheckpoints(id);
+  /** Deletes an ended task's checkpoints once no retry can continue from them. */
+  #expireCheckpoints({ task: { id, body }, state }: CatalogueEntry, step: Step): void {
+    if (!mayHaveSavedWork(state) || (state.checkpoint ?? handoverOf(body)) === null || this.#checkpointsDeleted.has(id))
+      return;
+    const { catalogue, config } = this.#deps;
+    if (shouldKeepWork(id, catalogue, step, config.timing)) return;
+    this.#checkpointsDeleted.add(id);
+    step.deleteCheckpoints(id);
   }
 
   /** ended → pruned. */
-  #prune(entry: Entry, step: Step): void {
+  #prune(entry: CatalogueEntry, step: Step): void {
     const tombstone = entry.stamp && tombstoneOf(entry.task, entry.state, entry.stamp);
-    if (tombstone !== null) this.#parts.catalogue.tombstones.add(tombstone, step);
-    this.#forget(entry, step);
+    if (tombstone !== null) this.#deps.catalogue.tombstones.add(tombstone, step);
+    this.#deleteTask(entry, step);
   }
 
-  #forget({ task: { id }, state }: Entry, step: Step): void {
-    const { catalogue, registers, healing } = this.#parts;
-    const { seats, leaders, worker, bidder } = this.#holders;
-    this.#abandoned.delete(id);
-    leaders.forget(id, step);
+  #deleteTask({ task: { id }, state }: CatalogueEntry, step: Step): void {
+    const { catalogue, registers, healing } = this.#deps;
+    const { seats, leaders, worker, bidder } = this.#owners;
+    this.#abandonedSince.delete(id);
+    leaders.onTaskEnded(id, step);
     seats.close(id);
-    healing.forget(id);
+    healing.clear(id);
     bidder.forget(id);
     worker.forget(id, step);
-    this.#cleared.delete(id);
-    if (isWorkLeft(state)) step.forgetCheckpoints(id);
-    catalogue.forget(id, registers.close(id), step);
+    this.#checkpointsDeleted.delete(id);
+    if (mayHaveSavedWork(state)) step.deleteCheckpoints(id);
+    catalogue.delete(id, registers.close(id), step);
   }
 }

@@ -5,8 +5,8 @@ import type { Step } from './step/step.ts';
 /** How often to check for ended tasks, silent peers and expired quotas. */
 export const tickMs = 5_000;
 
-/** Passes a fired timer to the state machine that set it, which ignores it if it is stale. */
-export function takeTimer(machines: Machines, timer: Timer, step: Step): void {
+/** Dispatches a fired timer to the state machine that set it. That machine ignores a stale timer. */
+export function dispatchTimer(machines: Machines, timer: Timer, step: Step): void {
   const { seats, generations, leaders, worker, bidder, submissions, requests, sync, adverts, drain } = machines;
   switch (timer.type) {
     case 'tick':
@@ -41,23 +41,23 @@ export function takeTimer(machines: Machines, timer: Timer, step: Step): void {
     case 'offers':
       return bidder.onTimer(timer.turn, step);
     case 'drain':
-      return drain.end(step);
+      return drain.finish(step);
   }
 }
 
-/** Handles what changes with time alone: silent peers, ended tasks, and electorates that need a change. */
+/** Runs the periodic checks: silent peers, ended tasks, and electorates that need a change. */
 export function tick(machines: Machines, step: Step): void {
   const { membership, pruning, generations, leaders, incompatible } = machines;
   membership.prune(step);
   incompatible.prune(step.monoMs);
-  lookForWork(machines, step);
+  checkForWork(machines, step);
   pruning.check(step);
-  generations.check(step);
-  leaders.considerAll(step);
+  generations.checkElectorates(step);
+  leaders.reevaluateAll(step);
   step.setTimer({ type: 'tick' }, tickMs);
 }
 
-/** Bids for waiting tasks if something that kept this peer from working has ended, by the wall clock. */
-export function lookForWork({ bidder }: Machines, step: Step): void {
-  if (bidder.refresh(step)) bidder.offer(step);
+/** Bids for waiting tasks if a pause, a limit or another obstacle has expired by the wall clock. */
+export function checkForWork({ bidder }: Machines, step: Step): void {
+  if (bidder.refresh(step)) bidder.scheduleBids(step);
 }

@@ -1,5 +1,5 @@
 import { majorityOf } from '../../election/majority.ts';
-import type { Fate } from '../../protocol/agent.ts';
+import type { RetentionStatus } from '../../protocol/agent.ts';
 import { generationOf } from '../../protocol/generation.ts';
 import { handoverOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
@@ -20,13 +20,13 @@ import type {
   TaskView,
   WatchView,
 } from './step/io.ts';
-import type { Entry } from './tasks/catalogue.ts';
+import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { fateOf, type Round, roundOf } from './tasks/rounds.ts';
-import { isWorkKept, keptUntil, savedWorkOf } from './tasks/saved-work.ts';
+import { savedWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 
 /**
- * The read side of a peer: what it knows at one moment. Everything shown to people, and every decision about a task's
- * files, is based on this. It changes nothing.
+ * Read-only queries on the core's state at one point in time. All user-facing output and every decision about a task's
+ * files is based on this view.
  */
 export class CoreView {
   readonly #machines: Machines;
@@ -49,12 +49,12 @@ export class CoreView {
 
   lostPeers(): readonly LostPeerView[] {
     const { membership, members } = this.#machines;
-    return membership.lost(this.#now).filter(({ peer }) => members.standing(peer) !== 'removed');
+    return membership.lostPeers(this.#now).filter(({ peer }) => members.standing(peer) !== 'removed');
   }
 
   /**
-   * What agents have cost today, in UTC, and the limits. The mesh's figure comes from the tasks, like that of `peer cost`:
-   * the last advert of a PC that has stopped may lack its last calls.
+   * Returns the cost of agents in the current UTC day, and the budgets. As in `peer cost`, the mesh total is computed
+   * from the tasks, because the last advert of a stopped PC may lack its last calls.
    */
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
@@ -68,37 +68,40 @@ export class CoreView {
     return { here, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
   }
 
-  /** The version of this peer and of each other member that was there in the last 30 days, by id. */
+  /** Returns the versions of this peer and of each member seen in the last 30 days. */
   versions(): readonly (readonly [peer: PeerId, version: string])[] {
     const { membership, members } = this.#machines;
     return membership.versions(this.#now.wallMs).filter(([peer]) => members.standing(peer) === 'member');
   }
 
-  /** The names of this peer and of all others ever met, by id: people refer to a PC by name even when it is off. */
+  /**
+   * Returns the names of this peer and of every peer it has ever met. Users refer to a PC by name even when it is
+   * offline.
+   */
   names(): readonly (readonly [peer: PeerId, name: string])[] {
     return this.#machines.membership.names();
   }
 
-  /** The PCs with so many open tasks that no more are taken from them, perhaps including this one. */
-  crowded(): readonly PeerId[] {
+  /** Returns the PCs that have reached the limit of open tasks. The list may include this PC. */
+  peersAtTaskLimit(): readonly PeerId[] {
     const { config, catalogue } = this.#machines;
-    const others = catalogue.open.overfull().filter((peer) => peer !== config.self);
-    return catalogue.open.mayAdd(config.self, 0) ? others : [config.self, ...others];
+    const otherPeers = catalogue.open.submittersOverLimit().filter((peer) => peer !== config.self);
+    return catalogue.open.canAdd(config.self, 0) ? otherPeers : [config.self, ...otherPeers];
   }
 
-  /** Unsorted, with those that were removed. */
+  /** Returns all members, including removed members, unsorted. */
   members(): readonly MemberView[] {
     return this.#machines.members.views(this.#now.wallMs);
   }
 
-  /** Whether the key alone is enough to join. */
+  /** Whether the mesh key alone is enough to join. */
   isOpen(): boolean {
     return !this.#machines.members.isClosed;
   }
 
-  /** What a peer gets that has no link yet, and has shown who it is. */
+  /** Returns the membership data for a peer that has proven its identity but has no link yet. */
   membersFor(peer: PeerId): Pick<MembersMessage, 'members' | 'key'> {
-    return this.#machines.members.forPeer(peer);
+    return this.#machines.members.payloadFor(peer);
   }
 
   /** The watched repositories, sorted by key, and who polls them. */
@@ -106,29 +109,29 @@ export class CoreView {
     return this.#machines.pollers.views();
   }
 
-  /** The watches that this peer has added or last changed. */
+  /** Returns the watches that `peer` added or last edited. */
   watchesBy(peer: PeerId): WatchKey[] {
     return [...this.#machines.watches.entries.values()].flatMap(({ key, edit, watch }) =>
       watch !== null && edit.by === peer ? [key] : [],
     );
   }
 
-  /** Sorted by creation, newest last. */
+  /** Returns all tasks that are not pruned, oldest first. */
   tasks(): readonly TaskView[] {
-    return this.#machines.catalogue.all().map((entry) => taskView(entry, this.#machines));
+    return this.#machines.catalogue.all().map((entry) => toTaskView(entry, this.#machines));
   }
 
   task(id: TaskId): TaskView | null {
     const entry = this.#machines.catalogue.get(id);
-    return entry === undefined ? null : taskView(entry, this.#machines);
+    return entry === undefined ? null : toTaskView(entry, this.#machines);
   }
 
-  /** How a pruned task ended. Pruned tasks are not in `tasks`. */
+  /** Returns the tombstone of a pruned task. `tasks` does not list pruned tasks. */
   tombstone(id: TaskId): Tombstone | null {
     return this.#machines.catalogue.tombstones.get(id) ?? null;
   }
 
-  /** Unsorted. */
+  /** Returns all tombstones, unsorted. */
   tombstones(): readonly Tombstone[] {
     return this.#machines.catalogue.tombstones.all();
   }
@@ -136,29 +139,29 @@ export class CoreView {
   /** All tasks with this key, including pruned ones. Unsorted. */
   rounds(key: TaskKey): readonly Round[] {
     const { catalogue } = this.#machines;
-    const known = catalogue.withKey(key).map(({ task, state }) => roundOf(task, state));
+    const unpruned = catalogue.withKey(key).map(({ task, state }) => roundOf(task, state));
     const pruned = catalogue.tombstones
       .withKey(key)
       .map(({ task, round, end, endedAt }) => ({ task, round, end, endedAt }));
-    return [...known, ...pruned];
+    return [...unpruned, ...pruned];
   }
 
-  /** Whether a task is open, failed or settled, for code that keeps data about it. */
-  fate(id: TaskId): Fate {
+  /** Classifies a task as unknown, open, failed or settled, for modules that store data about it. */
+  fate(id: TaskId): RetentionStatus {
     const { catalogue } = this.#machines;
     const entry = catalogue.get(id);
     const pruned = catalogue.tombstones.get(id);
-    const known = entry === undefined ? (pruned ?? null) : roundOf(entry.task, entry.state);
+    const round = entry === undefined ? (pruned ?? null) : roundOf(entry.task, entry.state);
     const key = entry?.task.body.key ?? pruned?.key;
-    return fateOf(known, key === undefined ? [] : this.rounds(key));
+    return fateOf(round, key === undefined ? [] : this.rounds(key));
   }
 
   /**
-   * Whether this peer stores that checkpoint for another one: a new one must come from a peer that works on the task, or
-   * did. The one that the task's state names may come from any, since its name is the hash of its content: when a task
-   * gets new electors, whoever has a copy sends it to them.
+   * Whether this peer accepts a checkpoint from another peer. A new checkpoint must come from a current or former
+   * worker of the task. The checkpoint named in the task's state may come from any peer, because its id is its content
+   * hash. This lets any holder replicate it to new electors.
    */
-  takesCopy(id: TaskId, blob: BlobId, from: PeerId): boolean {
+  acceptsCheckpoint(id: TaskId, blob: BlobId, from: PeerId): boolean {
     const { catalogue, registers } = this.#machines;
     const register = registers.current(id);
     const states = [
@@ -170,26 +173,26 @@ export class CoreView {
     );
     const body = catalogue.get(id)?.task.body;
     const isHandover = body !== undefined && handoverOf(body)?.blob === blob;
-    return (isExpected || isHandover) && this.keepsWork(id);
+    return (isExpected || isHandover) && this.needsCheckpoints(id);
   }
 
   /** Whether checkpoints of the task are still needed. */
-  keepsWork(id: TaskId): boolean {
+  needsCheckpoints(id: TaskId): boolean {
     const { catalogue, pulls, config } = this.#machines;
-    const isToContinue = [...pulls.continuable(this.#now).values()].some(({ task }) => task.id === id);
-    return isToContinue || isWorkKept(id, catalogue, this.#now, config.timing);
+    const isContinuable = [...pulls.continuableTasks(this.#now).values()].some(({ task }) => task.id === id);
+    return isContinuable || shouldKeepWork(id, catalogue, this.#now, config.timing);
   }
 }
 
-/** What other modules may read. */
+/** The public interface of `CoreView`. */
 export type View = Pick<CoreView, keyof CoreView>;
 
-function taskView(entry: Entry, { membership, requests, pulls, resolutions, config }: Machines): TaskView {
+function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolutions, config }: Machines): TaskView {
   const { task, state, leader, answers, progress, story } = entry;
   const generation = generationOf(task, state);
-  const named = (peers: readonly PeerId[]): TaskView['electors'] =>
+  const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
     peers.map((peer) => ({ peer, name: membership.nameOf(peer), reachable: membership.isUp(peer) }));
-  const electors = named(generation.electorate);
+  const electors = describePeers(generation.electorate);
   const saved = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
   return {
     task,
@@ -200,20 +203,23 @@ function taskView(entry: Entry, { membership, requests, pulls, resolutions, conf
     answers,
     progress,
     story,
-    pull: pulls.of(entry),
-    resolution: resolutions.of(entry),
+    pull: pulls.stateOf(entry),
+    resolution: resolutions.resolutionOf(entry),
     stalled: stallOf(entry, electors),
     cancelPending: requests.isCancelPending(task.id),
     keptWork: saved && {
       finished: saved.checkpoint.finished,
-      until: keptUntil(entry, config.timing),
-      peers: named(saved.holders),
+      until: workExpiryOf(entry, config.timing),
+      peers: describePeers(saved.holders),
     },
   };
 }
 
-/** Why the task waits, as far as this peer can tell. */
-function stallOf({ state, stalled }: Pick<Entry, 'state' | 'stalled'>, electors: TaskView['electors']): Stall | null {
+/** Returns why the task is stalled, as far as this peer can tell, or null. */
+function stallOf(
+  { state, stalled }: Pick<CatalogueEntry, 'state' | 'stalled'>,
+  electors: TaskView['electors'],
+): Stall | null {
   if (isTerminal(state)) return null;
   const unreachable = electors.filter(({ reachable }) => !reachable).length;
   if (electors.length - unreachable < majorityOf(electors.length)) {

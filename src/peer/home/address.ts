@@ -1,36 +1,36 @@
 import { isIPv4, isIPv6 } from 'node:net';
 
-/** The default port of a peer, which can be left out of an address. */
-const usualPort = 4001;
+/** A peer's default port. An address may omit it. */
+const defaultPort = 4001;
 
 /**
  * Converts `192.168.1.10:4001`, `nas.lan`, `[fd00::1]:4001` or `:4001` to a multiaddr for libp2p. Returns multiaddrs
  * and invalid text unchanged.
  */
 export function toMultiaddr(text: string): string {
-  const said = text.trim();
-  if (said.startsWith('/')) return said;
-  if (isIPv6(said)) return `/ip6/${said}/tcp/${usualPort}`;
+  const trimmed = text.trim();
+  if (trimmed.startsWith('/')) return trimmed;
+  if (isIPv6(trimmed)) return `/ip6/${trimmed}/tcp/${defaultPort}`;
   const {
     v6,
     name,
-    port = `${usualPort}`,
-  } = /^(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*))(?::(?<port>\d{1,5}))?$/.exec(said)?.groups ?? {};
-  if (v6 !== undefined) return isIPv6(v6) ? `/ip6/${v6}/tcp/${port}` : said;
-  if (name === undefined || said === '') return said;
+    port = `${defaultPort}`,
+  } = /^(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*))(?::(?<port>\d{1,5}))?$/.exec(trimmed)?.groups ?? {};
+  if (v6 !== undefined) return isIPv6(v6) ? `/ip6/${v6}/tcp/${port}` : trimmed;
+  if (name === undefined || trimmed === '') return trimmed;
   if (name === '' || isIPv4(name)) return `/ip4/${name || '0.0.0.0'}/tcp/${port}`;
   // Without a letter, it is a mistyped number and not a host name.
-  return /[a-z]/i.test(name) ? `/dns/${name}/tcp/${port}` : said;
+  return /[a-z]/i.test(name) ? `/dns/${name}/tcp/${port}` : trimmed;
 }
 
 export interface HttpAddress {
-  /** A name, or an IP address without brackets. */
+  /** A host name, or an IP address without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
-/** `127.0.0.1:8080`, `[::1]:8080`, or a port alone, which only this PC can reach; null for anything else. */
-export function httpAddress(text: string): HttpAddress | null {
+/** Parses `127.0.0.1:8080`, `[::1]:8080`, or a bare port, which means loopback. Returns null for anything else. */
+export function parseHttpAddress(text: string): HttpAddress | null {
   const { v6, name, digits } =
     /^(?:(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*)):)?(?<digits>\d{1,5})$/.exec(text.trim())?.groups ?? {};
   const port = Number(digits);
@@ -42,5 +42,5 @@ export function httpAddress(text: string): HttpAddress | null {
 
 export const httpUrl = ({ host, port }: HttpAddress): string => `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
 
-/** Whether only this PC can reach it. `host` may be in brackets, as in a URL. */
+/** `host` may be in brackets, as in a URL. */
 export const isLoopback = (host: string): boolean => /^(?:localhost|127(?:\.\d+){3}|\[?::1\]?)$/i.test(host);

@@ -1,56 +1,63 @@
-import { usdIn } from '../../base/typed/amount.ts';
-import { listIn } from '../../base/typed/list.ts';
+import { parseUsd } from '../../base/typed/amount.ts';
+import { parseList } from '../../base/typed/list.ts';
 
-type Tidy = (value: unknown) => unknown;
+type Normalizer = (value: unknown) => unknown;
 
-/** A list may be written as one text, such as `"backend, testing"`. `each` tidies an item. */
-const list =
-  (how: Parameters<typeof listIn>[1], each: (item: string) => string = (item) => item): Tidy =>
+/** Creates a normalizer for a list, which may be written as one string, such as `"backend, testing"`. */
+const listNormalizer =
+  (
+    splitOptions: Parameters<typeof parseList>[1],
+    normalizeItem: (item: string) => string = (item) => item,
+  ): Normalizer =>
   (value) => {
-    const items = typeof value === 'string' ? listIn(value, how) : value;
-    return Array.isArray(items) ? items.map((item) => (typeof item === 'string' ? each(item.trim()) : item)) : items;
+    const items = typeof value === 'string' ? parseList(value, splitOptions) : value;
+    return Array.isArray(items)
+      ? items.map((item) => (typeof item === 'string' ? normalizeItem(item.trim()) : item))
+      : items;
   };
-const words = { spaces: true };
-const lower = (text: string): string => text.toLowerCase();
+const splitOnSpaces = { spaces: true };
+const toLowerCase = (text: string): string => text.toLowerCase();
 
-/** `https://example.org/` is a host too, and curl writes `.example.org` for all hosts below it. */
-const hostIn = (text: string): string =>
+/**
+ * Extracts the host from a URL such as `https://example.org/`, and converts curl's `.example.org` to `*.example.org`.
+ */
+const normalizeHost = (text: string): string =>
   text
     .replace(/^https?:\/\//i, '')
     .replace(/\/$/, '')
     .replace(/^\.(?=\w)/, '*.');
 
-/** A port alone looks like a number. */
-const port: Tidy = (value) => (typeof value === 'number' ? `${value}` : value);
+/** Accepts a bare port written as a number. */
+const normalizePort: Normalizer = (value) => (typeof value === 'number' ? `${value}` : value);
 
-/** In quotes, a number is still that number. */
-const number: Tidy = (value) =>
+/** Accepts a number written in quotes. */
+const normalizeNumber: Normalizer = (value) =>
   typeof value === 'string' && /^\s*\d+(?:\.\d+)?\s*$/.test(value) ? Number(value) : value;
 
-const usd: Tidy = (value) => (typeof value === 'string' ? (usdIn(value) ?? value) : value);
+const normalizeUsd: Normalizer = (value) => (typeof value === 'string' ? (parseUsd(value) ?? value) : value);
 
-const tidy: Readonly<Record<string, Tidy>> = {
+const normalizers: Readonly<Record<string, Normalizer>> = {
   name: (value) => (typeof value === 'string' ? value.trim() : value),
-  specialties: list(words, lower),
-  executors: list(words, lower),
-  labels: list({}),
-  listen: list(words),
-  peers: list(words),
-  allowHosts: list(words, hostIn),
-  allowPaths: list({}),
-  passEnv: list(words),
-  capacity: number,
-  maxFixes: number,
-  dailyBudgetUsd: usd,
-  meshDailyBudgetUsd: usd,
-  http: port,
-  webhook: port,
+  specialties: listNormalizer(splitOnSpaces, toLowerCase),
+  executors: listNormalizer(splitOnSpaces, toLowerCase),
+  labels: listNormalizer({}),
+  listen: listNormalizer(splitOnSpaces),
+  peers: listNormalizer(splitOnSpaces),
+  allowHosts: listNormalizer(splitOnSpaces, normalizeHost),
+  allowPaths: listNormalizer({}),
+  passEnv: listNormalizer(splitOnSpaces),
+  capacity: normalizeNumber,
+  maxFixes: normalizeNumber,
+  dailyBudgetUsd: normalizeUsd,
+  meshDailyBudgetUsd: normalizeUsd,
+  http: normalizePort,
+  webhook: normalizePort,
 };
 
-/** The settings with the liberties that people take when they write them. */
-export function withoutLiberties(raw: unknown): unknown {
+/** Converts the lenient forms that users write in config.json to the forms that the schema expects. */
+export function normalizeConfig(raw: unknown): unknown {
   if (typeof raw !== 'object' || raw === null || Array.isArray(raw)) return raw;
-  // `null` means that a setting has no value.
-  const given = Object.entries(raw).filter(([, value]) => value !== null);
-  return Object.fromEntries(given.map(([name, value]) => [name, tidy[name]?.(value) ?? value]));
+  // Treat `null` as unset.
+  const entries = Object.entries(raw).filter(([, value]) => value !== null);
+  return Object.fromEntries(entries.map(([name, value]) => [name, normalizers[name]?.(value) ?? value]));
 }

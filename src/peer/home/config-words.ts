@@ -1,44 +1,49 @@
 import type { SchemaIssue } from './json-file.ts';
-import { nearest } from './nearest.ts';
+import { findClosestWord } from './nearest.ts';
 
-/** In characters: enough of a value to recognise it. */
-const longestValue = 60;
+/** Values in error messages are truncated to this many characters. */
+const maxValueLength = 60;
 
 /**
- * Says what is wrong in config.json, in the same words as for the flags of `peer start`. `expected` describes each
- * setting, and under `name.*` the items of its list or object.
+ * Formats a validation error in config.json, worded like the errors for the flags of `peer start`. `expected` describes
+ * the valid values of each setting. Its `name.*` entries describe the items of a list or object.
  */
-export function configTrouble(issue: SchemaIssue, raw: unknown, expected: Readonly<Record<string, string>>): string {
+export function formatConfigIssue(
+  issue: SchemaIssue,
+  raw: unknown,
+  expected: Readonly<Record<string, string>>,
+): string {
   const names = Object.keys(expected).filter((name) => !name.endsWith('.*'));
-  if (issue.code === 'unrecognized_keys' && issue.path.length === 0) return unknownSetting(issue.keys[0] ?? '', names);
+  if (issue.code === 'unrecognized_keys' && issue.path.length === 0)
+    return formatUnknownSetting(issue.keys[0] ?? '', names);
   const [name, key] = issue.path.map(String);
   if (name === undefined) return 'expected an object of settings such as {"capacity": 2}';
-  const what = (key === undefined ? undefined : expected[`${name}.*`]) ?? expected[name] ?? issue.message;
-  return `${placeText(issue.path)}: ${valueText(issue.path, raw)} is not valid: expected ${what}`;
+  const expectation = (key === undefined ? undefined : expected[`${name}.*`]) ?? expected[name] ?? issue.message;
+  return `${formatPath(issue.path)}: ${formatValue(issue.path, raw)} is not valid: expected ${expectation}`;
 }
 
-const unknownSetting = (key: string, names: readonly string[]): string =>
-  `${clippedJson(key)} is not a known setting (did you mean ${JSON.stringify(nearest(key, names))}?)`;
+const formatUnknownSetting = (key: string, names: readonly string[]): string =>
+  `${toTruncatedJson(key)} is not a known setting (did you mean ${JSON.stringify(findClosestWord(key, names))}?)`;
 
-export const ignoredText = (path: string, names: readonly string[]): string =>
-  `${path}: this version does not know ${names.map(clippedJson).join(', ')}, and ignores it; update issue-mesh, or remove the line`;
+export const formatIgnoredSettings = (path: string, names: readonly string[]): string =>
+  `${path}: this version does not know ${names.map(toTruncatedJson).join(', ')}, and ignores it; update issue-mesh, or remove the line`;
 
-/** Names the setting. An item of a list is identified by its value instead of its index. */
-const placeText = (path: SchemaIssue['path']): string =>
+/** Formats the path of a setting. Omits list indexes, because the message shows the item's value. */
+const formatPath = (path: SchemaIssue['path']): string =>
   path
     .filter((key) => typeof key === 'string')
-    .map(clippedJson)
+    .map(toTruncatedJson)
     .join(', ');
 
-function valueText(path: SchemaIssue['path'], raw: unknown): string {
+function formatValue(path: SchemaIssue['path'], raw: unknown): string {
   let value = raw;
   for (const key of path) value = Object(value)[key];
-  // People write `NAME=value` where only the name belongs.
-  return clippedJson(path[0] === 'passEnv' && typeof value === 'string' ? value.replace(/=.*/s, '=…') : value);
+  // Users may write `NAME=value` instead of `NAME`. Redact the value, which may be a secret.
+  return toTruncatedJson(path[0] === 'passEnv' && typeof value === 'string' ? value.replace(/=.*/s, '=…') : value);
 }
 
-/** Always one line, since JSON escapes line breaks. */
-function clippedJson(value: unknown): string {
+/** Formats a value as truncated single-line JSON. */
+function toTruncatedJson(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
-  return text.length <= longestValue ? text : `${text.slice(0, longestValue - 1)}…`;
+  return text.length <= maxValueLength ? text : `${text.slice(0, maxValueLength - 1)}…`;
 }

@@ -1,17 +1,17 @@
 import { z } from 'zod';
-import { durationMs } from '../../base/duration.ts';
-import { placeText } from '../../base/typed/text-file.ts';
+import { parseDurationMs } from '../../base/duration.ts';
+import { formatFileLocation } from '../../base/typed/text-file.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { expectedModel } from '../../protocol/values/names.ts';
 import { modelSchema, nameSchema, specialtySchema } from '../../protocol/values/schemas.ts';
-import { httpAddress, toMultiaddr } from './address.ts';
+import { parseHttpAddress, toMultiaddr } from './address.ts';
 import { Executors, NamedExecutors, SandboxModes } from './choices.ts';
-import { withoutLiberties } from './config-liberties.ts';
-import { configTrouble, ignoredText } from './config-words.ts';
-import { textIfThere } from './files.ts';
+import { normalizeConfig } from './config-liberties.ts';
+import { formatConfigIssue, formatIgnoredSettings } from './config-words.ts';
+import { readTextIfExists } from './files.ts';
 import type { Home } from './home.ts';
-import { type JsonFile, lineIn, parseJsonFile, type SchemaIssue } from './json-file.ts';
-import { nearest } from './nearest.ts';
+import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
+import { findClosestWord } from './nearest.ts';
 
 /** `host`, `*.host`, or an address, each with or without `:port`. */
 const hostSchema = z
@@ -22,8 +22,8 @@ const hostSchema = z
 const addressSchema = z.string().refine((text) => toMultiaddr(text).startsWith('/'));
 
 const pathSchema = z.string().regex(/^(?:~\/|\/)[^\0]*$/);
-/** A file in a clone. git keeps its own files in `.git`. */
-const innerFileSchema = z
+/** A relative path inside a clone. Rejects `.`, `..` and `.git` segments. */
+const clonePathSchema = z
   .string()
   .max(500)
   .regex(/^(?!\/)(?!(?:.*\/)?(?:\.{1,2}|\.git)?(?:\/|$))\P{C}+$/iu);
@@ -34,9 +34,9 @@ const usdSchema = z.number().positive().max(Limits.sumUsd);
 /** In USD per million tokens. */
 const tokensUsdSchema = z.number().min(0).max(1_000_000);
 
-const specialtyOf = z.string().refine((text) => specialtySchema.safeParse(text).success);
+const specialtyNameSchema = z.string().refine((text) => specialtySchema.safeParse(text).success);
 
-/** A command line, or an address. */
+/** A command line or a URL. */
 const notifySchema = z
   .string()
   .max(10_000)
@@ -44,14 +44,14 @@ const notifySchema = z
   .refine((text) => !/^https?:\/\//i.test(text) || URL.canParse(text));
 
 /**
- * A person's defaults for `peer start`. Each has the name of its flag, if there is one. Flags win over this file. `npm
- * run docs` writes the descriptions to docs/configuration.md.
+ * The schema of config.json: the user's defaults for `peer start`. A setting has the same name as its flag, if it has a
+ * flag. Flags override this file. `npm run docs` writes the descriptions to docs/configuration.md.
  */
 export const configSchema = z
   .strictObject({
     name: nameSchema.describe("The peer's name in `peer status`. Default: the name of this PC."),
     specialties: z
-      .array(specialtyOf)
+      .array(specialtyNameSchema)
       .min(1)
       .max(Limits.specialties)
       .describe('What this PC is best at. Default: `["general"]`.'),
@@ -93,7 +93,7 @@ export const configSchema = z
       ),
     checkpointEvery: z
       .string()
-      .refine((text) => durationMs(text) !== null)
+      .refine((text) => parseDurationMs(text) !== null)
       .describe('How often the work of a running agent is saved. Default: `"60s"`.'),
     verify: z
       .record(z.string().min(1).max(1_000), z.union([z.string().min(1).max(2_000), z.literal(false)]))
@@ -106,7 +106,7 @@ export const configSchema = z
         'The command that [prepares a clone](testing.md) before its agent starts, for each repository, like `verify`. `false` runs none. Default: what installs the dependencies.',
       ),
     lend: z
-      .record(z.string().min(1).max(1_000), z.record(innerFileSchema, pathSchema))
+      .record(z.string().min(1).max(1_000), z.record(clonePathSchema, pathSchema))
       .describe(
         'Files of this PC that agents may read but never publish, for each repository: where they are in a clone, and where they are here.',
       ),
@@ -153,11 +153,11 @@ export const configSchema = z
       .describe('Whether this PC shows notifications about the tasks that you submit here. Default: `true`.'),
     http: z
       .string()
-      .refine((text) => httpAddress(text) !== null)
+      .refine((text) => parseHttpAddress(text) !== null)
       .describe('Where to serve the [HTTP API](api.md). Default: off.'),
     webhook: z
       .string()
-      .refine((text) => httpAddress(text) !== null)
+      .refine((text) => parseHttpAddress(text) !== null)
       .describe("Where to listen for [GitHub's webhooks](github.md#webhooks). Default: off."),
     sandbox: z
       .enum(SandboxModes)
@@ -190,12 +190,12 @@ export const configSchema = z
   .partial();
 export type Config = z.infer<typeof configSchema>;
 
-const usd = 'an amount in US dollars above 0, such as 2.5';
-const addresses = 'a list of addresses such as ["192.168.1.10:4001"]';
-const address = 'an address such as 192.168.1.10:4001';
+const expectedUsd = 'an amount in US dollars above 0, such as 2.5';
+const expectedAddresses = 'a list of addresses such as ["192.168.1.10:4001"]';
+const expectedAddress = 'an address such as 192.168.1.10:4001';
 
-/** The values that each setting accepts. `name.*` describes the items of its list or object. */
-export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<string, string>> = {
+/** Describes the valid values of each setting, for error messages. `name.*` describes the items of a list or object. */
+export const expectedValues: Readonly<Record<keyof Config, string>> & Readonly<Record<string, string>> = {
   name: 'a name of 1 to 100 characters without control or invisible characters',
   specialties: `a list of 1 to ${Limits.specialties} names such as ["backend", "testing"]`,
   'specialties.*': 'a name of up to 40 lower-case letters, digits and dashes',
@@ -208,8 +208,8 @@ export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<
   personal: 'a list such as ["instructions", "skills", "mcp:docs"]',
   'personal.*': 'instructions, skills, or mcp: and the name of an MCP server',
   planReservePercent: 'a number from 0 to 99, such as 20',
-  dailyBudgetUsd: usd,
-  meshDailyBudgetUsd: usd,
+  dailyBudgetUsd: expectedUsd,
+  meshDailyBudgetUsd: expectedUsd,
   modelPrices: 'an object such as {"my-model": {"input": 2, "output": 10}}',
   'modelPrices.*': 'US dollars per million tokens, such as {"input": 2, "output": 10, "cacheRead": 0.2}',
   checkpointEvery: 'a duration from 1s to 7 days, such as "90s", "30m" or "2h"',
@@ -227,10 +227,10 @@ export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<
   'labels.*': `a label of 1 to ${Limits.label} characters`,
   review: `one of ${NamedExecutors.join(', ')}`,
   maxFixes: 'a whole number from 0 to 10',
-  listen: addresses,
-  'listen.*': address,
-  peers: addresses,
-  'peers.*': address,
+  listen: expectedAddresses,
+  'listen.*': expectedAddress,
+  peers: expectedAddresses,
+  'peers.*': expectedAddress,
   mdns: 'true or false',
   takeUpdates: 'true or false',
   keepAwake: 'true or false',
@@ -249,45 +249,49 @@ export const expected: Readonly<Record<keyof Config, string>> & Readonly<Record<
   'passEnv.*': 'the name of an environment variable',
 };
 
-const settings = Object.keys(configSchema.shape);
+const settingNames = Object.keys(configSchema.shape);
 
-const isUnknown = (name: string): boolean => !settings.includes(name);
+const isUnknown = (name: string): boolean => !settingNames.includes(name);
 
-/** People write remarks as `"comment": "…"`, which is close to `command`. */
-const isTypo = (name: string): boolean => name !== 'comment' && nearest(name, settings) !== null;
+/** `comment` is exempt: users write remarks as `"comment": "…"`, which resembles `command`. */
+const isTypo = (name: string): boolean => name !== 'comment' && findClosestWord(name, settingNames) !== null;
 
-/** A newer version may know more settings. What resembles a known one is a typo, and might be a limit on costs. */
-function typos(value: unknown): readonly SchemaIssue[] {
+/**
+ * Reports unknown settings that resemble a known setting, because a misspelled budget must not be ignored. Other
+ * unknown settings are allowed: they may belong to a newer release.
+ */
+function findTypos(value: unknown): readonly SchemaIssue[] {
   const keys = Object.keys(Object(value)).filter((name) => isUnknown(name) && isTypo(name));
   return keys.length === 0 ? [] : [{ code: 'unrecognized_keys', keys, path: [], message: 'a typo' }];
 }
 
-const file: JsonFile<Config> = {
+const file: JsonFileSpec<Config> = {
   code: 'bad-config',
   schema: configSchema.loose(),
-  more: typos,
-  most: 20,
-  tidy: withoutLiberties,
-  trouble: (issue, raw) => configTrouble(issue, raw, expected),
+  extraIssues: findTypos,
+  maxErrors: 20,
+  normalize: normalizeConfig,
+  formatIssue: (issue, raw) => formatConfigIssue(issue, raw, expectedValues),
   fix: 'correct it, or remove the line',
 };
 
 /**
- * Reads config.json. Without that file, there are no defaults. `warn` is told what is ignored or guessed.
+ * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` for anything that is ignored or
+ * guessed.
  * @throws HomeError `bad-config`.
  */
 export async function loadConfig(home: Home, warn: (reason: string) => void = () => {}): Promise<Config> {
-  const found = await textIfThere(home.config);
-  if (found === null) return {};
-  if (found.doubt !== null) warn(`${home.config} is ${found.doubt}`);
-  const all = Object.entries(await parseJsonFile(home.config, found.text, file));
-  const ignored = all.map(([name]) => name).filter(isUnknown);
-  if (ignored.length > 0) warn(ignoredText(home.config, ignored));
-  return Object.fromEntries(all.filter(([name]) => !isUnknown(name)));
+  const content = await readTextIfExists(home.config);
+  if (content === null) return {};
+  if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
+  const entries = Object.entries(await parseJsonFile(home.config, content.text, file));
+  const ignored = entries.map(([name]) => name).filter(isUnknown);
+  if (ignored.length > 0) warn(formatIgnoredSettings(home.config, ignored));
+  return Object.fromEntries(entries.filter(([name]) => !isUnknown(name)));
 }
 
-/** `config.json:3`: where a setting is. Some mistakes show only when it is used. */
-export async function settingPlace({ config }: Home, path: readonly PropertyKey[]): Promise<string> {
-  const found = await textIfThere(config);
-  return placeText(config, found && (await lineIn(found.text, path)));
+/** Returns a setting's location, such as `config.json:3`, for errors that appear only when the setting is used. */
+export async function locateSetting({ config }: Home, path: readonly PropertyKey[]): Promise<string> {
+  const content = await readTextIfExists(config);
+  return formatFileLocation(config, content && (await findLineNumber(content.text, path)));
 }

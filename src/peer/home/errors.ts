@@ -15,20 +15,20 @@ export type HomeErrorCode =
   | 'no-answer'
   | 'no-socket';
 
-/** Something is wrong with this PC's set-up. The message is one line that ends with the fix of each mistake. */
+/** An error in this PC's setup. The message is a single line that states each problem and its fix. */
 export class HomeError extends Error {
   override readonly name = 'HomeError';
   readonly code: HomeErrorCode;
-  /** The file, folder or variable that is wrong. */
+  /** The file, folder or environment variable at fault. */
   readonly subject: string;
-  /** With their fixes. A file can have several. */
-  readonly mistakes: readonly string[];
+  /** Each problem with its fix. One file can have several problems. */
+  readonly problems: readonly string[];
 
-  constructor(code: HomeErrorCode, subject: string, mistakes: string | readonly string[], options?: ErrorOptions) {
-    const all = [mistakes].flat();
-    super(all.join('; '), options);
+  constructor(code: HomeErrorCode, subject: string, problems: string | readonly string[], options?: ErrorOptions) {
+    const problemList = [problems].flat();
+    super(problemList.join('; '), options);
     this.code = code;
     this.subject = subject;
-    this.mistakes = all;
+    this.problems = problemList;
   }
 }

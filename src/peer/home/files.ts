@@ -2,74 +2,78 @@ import { randomUUID } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { chmod, link, lstat, open, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
-import { placeText, readText, type Text, TextError } from '../../base/typed/text-file.ts';
+import { type DecodedText, formatFileLocation, readText, TextError } from '../../base/typed/text-file.ts';
 import { HomeError } from './errors.ts';
 
 /**
- * Replaces the file as a whole. After a crash it contains either the old or the new text. Mode 0600.
+ * Replaces a file atomically, with mode 0600. After a crash it contains either the old or the new text.
  * @throws HomeError `not-writable`.
  */
 export async function writeAtomically(path: string, text: string): Promise<void> {
-  await viaTemporary(path, text, (temporary) => rename(temporary, path));
+  await writeViaTempFile(path, text, (tempPath) => rename(tempPath, path));
 }
 
 /**
- * Creates the file as a whole, or returns false if it exists. If two processes try, one of them succeeds. Mode 0600.
+ * Creates a file atomically, with mode 0600. Returns false if it exists. If two processes race, only one succeeds.
  * @throws HomeError `not-writable`.
  */
 export async function createAtomically(path: string, text: string): Promise<boolean> {
   try {
-    await viaTemporary(path, text, (temporary) => link(temporary, path));
+    await writeViaTempFile(path, text, (tempPath) => link(tempPath, path));
     return true;
   } catch (error) {
     if (!(error instanceof HomeError)) throw error;
-    const code = codeOf(error.cause);
+    const code = errorCodeOf(error.cause);
     if (code === 'EEXIST') return false;
-    if (!noLinks.has(code)) throw error;
+    if (!noHardLinkCodes.has(code)) throw error;
     return createInPlace(path, text);
   }
 }
 
-/** The errors of file systems without hard links, such as FAT and some network drives. */
-const noLinks = new Set<unknown>(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
+/** Error codes from file systems without hard links, such as FAT and some network drives. */
+const noHardLinkCodes = new Set<unknown>(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
 
 async function createInPlace(path: string, text: string): Promise<boolean> {
   try {
     await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true });
     return true;
   } catch (cause) {
-    if (codeOf(cause) === 'EEXIST') return false;
-    throw notWritable(path, cause);
+    if (errorCodeOf(cause) === 'EEXIST') return false;
+    throw notWritableError(path, cause);
   }
 }
 
-async function viaTemporary(path: string, text: string, put: (temporary: string) => Promise<void>): Promise<void> {
-  const temporary = `${path}.${randomUUID()}.tmp`;
+async function writeViaTempFile(
+  path: string,
+  text: string,
+  commit: (tempPath: string) => Promise<void>,
+): Promise<void> {
+  const tempPath = `${path}.${randomUUID()}.tmp`;
   try {
-    const file = await open(temporary, 'wx', 0o600);
+    const file = await open(tempPath, 'wx', 0o600);
     try {
       await file.writeFile(text);
       await file.sync();
     } finally {
       await file.close();
     }
-    await put(temporary);
+    await commit(tempPath);
     await syncFolder(dirname(path));
   } catch (cause) {
-    throw notWritable(path, cause);
+    throw notWritableError(path, cause);
   } finally {
-    await rm(temporary, { force: true });
+    await rm(tempPath, { force: true });
   }
 }
 
-function notWritable(path: string, cause: unknown): HomeError {
-  const message = `${path} cannot be written (${messageOf(cause)}): ${diskFix(codeOf(cause))}`;
+function notWritableError(path: string, cause: unknown): HomeError {
+  const message = `${path} cannot be written (${messageOf(cause)}): ${diskErrorAdvice(errorCodeOf(cause))}`;
   return new HomeError('not-writable', path, message, { cause });
 }
 
-const diskFixes: Readonly<Record<string, string>> = {
+const diskAdviceByCode: Readonly<Record<string, string>> = {
   ENOSPC: 'free some space on that disk (`df -h`, `df -i`)',
   EDQUOT: 'free some of your quota on that disk',
   EMFILE: 'allow more open files (`ulimit -n`)',
@@ -77,26 +81,26 @@ const diskFixes: Readonly<Record<string, string>> = {
   EROFS: 'the disk is read-only now, perhaps because it fails (`dmesg`)',
 };
 
-/** What a person can do about this error of the system, which has refused to write a file. */
-export const diskFix = (code: unknown): string =>
-  diskFixes[String(code)] ?? 'check the owner of its folder, and the disk';
+/** Returns advice for the user about the error code of a failed write. */
+export const diskErrorAdvice = (code: unknown): string =>
+  diskAdviceByCode[String(code)] ?? 'check the owner of its folder, and the disk';
 
 const probeBytes = 1024 ** 2;
 
-/** Writes a file there. Returns the code of the error if the system refuses, else null. */
-export async function whyUnwritable(folder: string): Promise<string | null> {
+/** Writes a test file into the folder. Returns the error code on failure, or null on success. */
+export async function probeWriteError(folder: string): Promise<string | null> {
   const probe = join(folder, `${randomUUID()}.tmp`);
   try {
     await writeFile(probe, Buffer.alloc(probeBytes), { flush: true });
     return null;
   } catch (error) {
-    return String(codeOf(error));
+    return String(errorCodeOf(error));
   } finally {
     await rm(probe, { force: true }).catch(() => {});
   }
 }
 
-/** Makes new file names in a folder durable. */
+/** Fsyncs a folder, which makes new directory entries durable. */
 export async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r');
   try {
@@ -106,57 +110,58 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** No file of the state folder that is read as a whole comes near this size. */
-const largestFile = 1024 * 1024;
+/** Maximum size of a state file that is read into memory. Real files are far smaller. */
+const maxFileBytes = 1024 * 1024;
 
 /**
- * A text of the state folder, or null if there is no such file. People may have written it.
+ * Reads a text file of the state folder, which a user may have edited. Returns null if it does not exist.
  * @throws HomeError `not-readable`.
  */
-export async function textIfThere(path: string): Promise<Text | null> {
+export async function readTextIfExists(path: string): Promise<DecodedText | null> {
   try {
-    return await readText(path, { limit: largestFile });
+    return await readText(path, { limit: maxFileBytes });
   } catch (cause) {
     if (!(cause instanceof TextError)) throw cause;
     if (cause.code === 'ENOENT') return null;
-    const message = `${placeText(path, cause.line)} cannot be read (${cause.message}): ${await readFix(path, cause)}`;
+    const message = `${formatFileLocation(path, cause.line)} cannot be read (${cause.message}): ${await readErrorAdvice(path, cause)}`;
     throw new HomeError('not-readable', path, message, { cause });
   }
 }
 
-async function readFix(path: string, { code }: TextError): Promise<string> {
+async function readErrorAdvice(path: string, { code }: TextError): Promise<string> {
   if (code === null) return 'correct the file, or move it away';
-  const found = code === 'EACCES' ? await lstat(path).catch(() => null) : null;
-  return found === null ? 'make it readable for your user' : accessFix(found, dirname(path));
+  const stats = code === 'EACCES' ? await lstat(path).catch(() => null) : null;
+  return stats === null ? 'make it readable for your user' : permissionAdvice(stats, dirname(path));
 }
 
 /**
- * One `sudo peer start`, or a restored backup, leaves many files in the state folder that this user may not open. `found`
- * is one of them, and the command is for all.
+ * Returns the advice for a permission error, given the stats of an affected file. The command is recursive, because
+ * `sudo peer start` or a restored backup affects many files.
  */
-export const accessFix = ({ uid }: Stats, folder: string): string =>
-  `run \`${uid === process.getuid?.() ? 'chmod -R u+rwX' : 'sudo chown -R "$USER"'} ${quoted(folder)}\``;
+export const permissionAdvice = ({ uid }: Stats, folder: string): string =>
+  `run \`${uid === process.getuid?.() ? 'chmod -R u+rwX' : 'sudo chown -R "$USER"'} ${shellQuote(folder)}\``;
 
-export const readIfThere = async (path: string): Promise<string | null> => (await textIfThere(path))?.text ?? null;
+export const readIfExists = async (path: string): Promise<string | null> =>
+  (await readTextIfExists(path))?.text ?? null;
 
-/** For a file that the peer can do without: null also if it is damaged or cannot be read. The next write replaces it. */
-export const readIfIntact = (path: string): Promise<string | null> => readIfThere(path).catch(() => null);
+/** Reads an optional file. Returns null if it is missing, damaged or unreadable. The next write replaces it. */
+export const tryReadFile = (path: string): Promise<string | null> => readIfExists(path).catch(() => null);
 
 /**
- * Reads a file that contains a key. First removes the access of other users, since the file may have been copied here
- * by hand. On file systems without permissions that has no effect, and the file is read anyway.
+ * Reads a file that contains a key, and restricts its mode to 0600 because it may have been copied here by hand. A
+ * failed chmod is ignored: some file systems have no permissions.
  */
 export async function readSecret(path: string): Promise<string | null> {
-  const text = await readIfThere(path);
+  const text = await readIfExists(path);
   if (text === null) return null;
   if (((await stat(path)).mode & 0o077) !== 0) await chmod(path, 0o600).catch(() => {});
   return text;
 }
 
-export const codeOf = (error: unknown): unknown => (error instanceof Error && 'code' in error ? error.code : undefined);
+export const errorCodeOf = (error: unknown): unknown =>
+  error instanceof Error && 'code' in error ? error.code : undefined;
 
-/** The free space on the folder's disk. */
-export async function freeBytesIn(folder: string): Promise<number> {
+export async function freeDiskBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 }

@@ -2,67 +2,67 @@ import { access, constants, lstat, mkdir, readdir, readlink, stat } from 'node:f
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
-import { meantHome } from '../../base/typed/variables.ts';
+import { normalizeHomePath } from '../../base/typed/variables.ts';
 import { HomeError } from './errors.ts';
-import { accessFix, codeOf, syncFolder } from './files.ts';
+import { errorCodeOf, permissionAdvice, syncFolder } from './files.ts';
 
-/** The folders and files of one peer. */
+/** The paths of a peer's state folder and of the files in it. */
 export interface Home {
   readonly folder: string;
   /** The peer's private key. */
   readonly identity: string;
   /** The mesh's name and key. */
   readonly mesh: string;
-  /** The name last given with `--name`. config.json wins over it, and it wins over the PC's name. */
+  /** The name last given with `--name`. It overrides the PC's name, and config.json overrides it. */
   readonly name: string;
-  /** A person's defaults for `peer start`; may be absent. */
+  /** The user's defaults for `peer start`. The file is optional. */
   readonly config: string;
-  /** The options of the last `peer start`. config.json wins over them. */
+  /** The options of the last `peer start`. config.json overrides them. */
   readonly lastOptions: string;
-  /** Exists while a person wants no new tasks on this PC. */
+  /** Marker file that exists while the user has paused this PC. */
   readonly paused: string;
-  /** Exists once a peer has started with a sandbox, until a person switches it off. */
+  /** Marker file that exists once the peer has started with a sandbox, until the user turns the sandbox off. */
   readonly hadSandbox: string;
-  /** The log of a peer in the background. */
+  /** The log of a peer that runs in the background. */
   readonly log: string;
   readonly apiToken: string;
-  /** Which notifications people have already received. */
+  /** The notifications that were already sent. */
   readonly told: string;
-  /** What agents have cost, for a year. */
+  /** The cost history of agents, kept for a year. */
   readonly costs: string;
-  /** What people have merged, closed, deleted or dismissed. */
+  /** Records what users have merged, closed, deleted or dismissed. */
   readonly pulls: string;
-  /** A cache of the open pull requests that need nothing. */
-  readonly restingPulls: string;
-  /** Locked by one process at a time. */
+  /** A cache of the open pull requests that need no action. */
+  readonly idlePulls: string;
+  /** The database. Only one process can lock it at a time. */
   readonly store: string;
   readonly mirrors: string;
-  /** What package managers have downloaded. */
+  /** The download cache of package managers. */
   readonly downloads: string;
   readonly work: string;
   readonly logs: string;
   /** Files written by `peer service install`. Some contain keys. */
   readonly service: string;
-  /** Other versions of this program, and which one runs. */
+  /** Other installed versions of issue-mesh, and a record of which one runs. */
   readonly programs: string;
-  /** Temporary files. Anything found here at the start was left by a killed peer. */
+  /** Temporary files. Any file here at startup was left by a killed peer. */
   readonly scratch: string;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Lets `homedir()` find the person's folder in this process. If `HOME` is empty, it would return the current folder. Some
- * users of a system have none: then the state folder takes its place. Also makes its path absolute, because a peer
- * leaves the folder of its start.
+ * Normalizes `HOME` and `PEER_HOME` for this process. Unsets an empty `HOME`, which would resolve to the current
+ * folder. Makes `PEER_HOME` absolute, because the peer changes its working directory. If the user has no home folder,
+ * as with some system users, `PEER_HOME` becomes `HOME`.
  */
-export function settlePersonHome(env: NodeJS.ProcessEnv): void {
+export function normalizeHomeEnv(env: NodeJS.ProcessEnv): void {
   if (env.HOME === '') delete env.HOME;
-  if (env.PEER_HOME) env.PEER_HOME = resolve(meantHome(env.PEER_HOME));
-  if (personHome() === null && env.PEER_HOME) env.HOME = env.PEER_HOME;
+  if (env.PEER_HOME) env.PEER_HOME = resolve(normalizeHomePath(env.PEER_HOME));
+  if (findUserHome() === null && env.PEER_HOME) env.HOME = env.PEER_HOME;
 }
 
-function personHome(): string | null {
+function findUserHome(): string | null {
   try {
     return homedir();
   } catch {
@@ -71,17 +71,17 @@ function personHome(): string | null {
 }
 
 /**
- * The home in `PEER_HOME`, or `~/.issue-mesh`. Only returns paths, without touching the disk.
+ * Returns the paths under `PEER_HOME`, or under `~/.issue-mesh` by default. Does not touch the disk.
  * @throws HomeError `no-home`.
  */
 export function locateHome(env: Environment): Home {
-  const person = personHome();
-  const chosen = env.PEER_HOME || (person === null ? null : join(person, '.issue-mesh'));
-  if (chosen === null) {
+  const userHome = findUserHome();
+  const path = env.PEER_HOME || (userHome === null ? null : join(userHome, '.issue-mesh'));
+  if (path === null) {
     const message = 'your user has no home folder: set PEER_HOME to a folder for the state of this PC';
     throw new HomeError('no-home', 'PEER_HOME', message);
   }
-  const folder = resolve(chosen);
+  const folder = resolve(path);
   return {
     folder,
     identity: join(folder, 'identity.key'),
@@ -96,7 +96,7 @@ export function locateHome(env: Environment): Home {
     told: join(folder, 'notifications.json'),
     costs: join(folder, 'costs'),
     pulls: join(folder, 'pulls.json'),
-    restingPulls: join(folder, 'resting-pulls.json'),
+    idlePulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),
@@ -109,114 +109,117 @@ export function locateHome(env: Environment): Home {
 }
 
 /**
- * Creates the missing folders of the home, for this user only (0700), and checks that they are writable. An existing
- * folder keeps its mode, because other users may need it. Every secret in it has mode 0600.
+ * Creates any missing state folders with mode 0700 and checks that they are writable. An existing folder keeps its
+ * mode, because other users may need it. Every secret in it has mode 0600.
  * @throws HomeError `not-a-folder`, `not-writable`.
  */
 export async function openHome(env: Environment): Promise<Home> {
   const home = locateHome(env);
-  await checkLink(home.folder);
+  await checkSymlink(home.folder);
   await ensureFolder(home.folder);
-  await checkOwner(home);
+  await checkPermissions(home);
   for (const folder of [home.store, home.mirrors, home.work, home.logs]) await ensureFolder(folder);
   await syncFolder(home.folder);
   return home;
 }
 
 /**
- * Checks whether `openHome` would succeed, without changing anything, and whether the home already exists.
+ * A dry run of `openHome`. Also reports whether the state folder already exists.
  * @throws HomeError `not-a-folder`, `not-writable`.
  */
 export async function inspectHome(home: Home): Promise<{ readonly isThere: boolean }> {
-  await checkLink(home.folder);
+  await checkSymlink(home.folder);
   for (const folder of [home.folder, home.store, home.mirrors, home.work, home.logs]) {
-    const found = await nearestThere(folder);
-    // For a folder that does not exist yet, it is enough that it can be created.
-    const needed =
-      found === folder ? constants.R_OK | constants.W_OK | constants.X_OK : constants.W_OK | constants.X_OK;
-    await checked(found, async () => {
-      if (!(await stat(found)).isDirectory()) throw Object.assign(new Error('no folder'), { code: 'ENOTDIR' });
-      await access(found, needed);
+    const existing = await findExistingAncestor(folder);
+    // A missing folder only needs a parent in which it can be created.
+    const requiredMode =
+      existing === folder ? constants.R_OK | constants.W_OK | constants.X_OK : constants.W_OK | constants.X_OK;
+    await withFolderErrors(existing, async () => {
+      if (!(await stat(existing)).isDirectory()) throw Object.assign(new Error('no folder'), { code: 'ENOTDIR' });
+      await access(existing, requiredMode);
     });
   }
-  const isThere = (await nearestThere(home.folder)) === home.folder;
-  if (isThere) await checkOwner(home);
+  const isThere = (await findExistingAncestor(home.folder)) === home.folder;
+  if (isThere) await checkPermissions(home);
   return { isThere };
 }
 
-/** The state folder may be on a disk that is not connected. */
-async function checkLink(folder: string): Promise<void> {
+/** Throws if the state folder is a dangling symlink, for example to a disconnected disk. */
+async function checkSymlink(folder: string): Promise<void> {
   const target = await readlink(folder).catch(() => null);
-  if (target === null || (await nearestThere(folder)) === folder) return;
+  if (target === null || (await findExistingAncestor(folder)) === folder) return;
   const message = `${folder} is a link to ${target}, which does not exist: connect its disk, or remove the link`;
   throw new HomeError('not-a-folder', folder, message);
 }
 
-/** Without this check, each start would fail at another file that this user may not open. */
-async function checkOwner({ folder, store }: Home): Promise<void> {
+/**
+ * Checks the permissions of all top-level and store files up front. Otherwise each start would fail on a different
+ * file.
+ */
+async function checkPermissions({ folder, store }: Home): Promise<void> {
   const { R_OK, W_OK, X_OK } = constants;
-  for (const place of [folder, store]) {
-    for (const entry of await readdir(place, { withFileTypes: true }).catch(() => [])) {
-      const path = join(place, entry.name);
-      // The top folder of a disk has such folders of the system. None of the peer's own files is called so.
+  for (const parent of [folder, store]) {
+    for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
+      const path = join(parent, entry.name);
+      // Skip system folders, which appear at the root of a disk. The peer has no files with such names.
       if (/^\.|^lost\+found$/.test(entry.name)) continue;
-      // The peer replaces its files, except for those of the store.
-      const needed = entry.isDirectory() ? R_OK | W_OK | X_OK : place === store ? R_OK | W_OK : R_OK;
-      const isRefused = await access(path, needed).then(
+      // Only store files are modified in place. Other files are replaced, so they need not be writable.
+      const requiredMode = entry.isDirectory() ? R_OK | W_OK | X_OK : parent === store ? R_OK | W_OK : R_OK;
+      const isDenied = await access(path, requiredMode).then(
         () => false,
-        (error) => codeOf(error) === 'EACCES',
+        (error) => errorCodeOf(error) === 'EACCES',
       );
-      if (!isRefused || entry.isSocket()) continue;
-      const fix = accessFix(await lstat(path), folder);
-      throw new HomeError('not-writable', path, `your user may not open ${path}: ${fix}`);
+      if (!isDenied || entry.isSocket()) continue;
+      const advice = permissionAdvice(await lstat(path), folder);
+      throw new HomeError('not-writable', path, `your user may not open ${path}: ${advice}`);
     }
   }
 }
 
-/** The folder itself, or its nearest parent that exists. */
-export async function nearestThere(folder: string): Promise<string> {
-  const isThere = await stat(folder).then(
+/** Returns the folder if it exists, otherwise its nearest existing ancestor. */
+export async function findExistingAncestor(folder: string): Promise<string> {
+  const exists = await stat(folder).then(
     () => true,
-    (error) => codeOf(error) !== 'ENOENT' && codeOf(error) !== 'ENOTDIR',
+    (error) => errorCodeOf(error) !== 'ENOENT' && errorCodeOf(error) !== 'ENOTDIR',
   );
-  return isThere || dirname(folder) === folder ? folder : nearestThere(dirname(folder));
+  return exists || dirname(folder) === folder ? folder : findExistingAncestor(dirname(folder));
 }
 
 const ensureFolder = (folder: string): Promise<void> =>
-  checked(folder, async () => {
+  withFolderErrors(folder, async () => {
     await makeFolder(folder);
     await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
   });
 
-async function checked(folder: string, check: () => Promise<void>): Promise<void> {
+async function withFolderErrors(folder: string, check: () => Promise<void>): Promise<void> {
   try {
     await check();
   } catch (cause) {
-    const code = codeOf(cause);
-    if (code === 'EEXIST' || code === 'ENOTDIR') throw notAFolder(folder, cause);
-    const message = `${folder} is not a folder you can write to (${messageOf(cause)}): ${fix}`;
+    const code = errorCodeOf(cause);
+    if (code === 'EEXIST' || code === 'ENOTDIR') throw notAFolderError(folder, cause);
+    const message = `${folder} is not a folder you can write to (${messageOf(cause)}): ${folderAdvice}`;
     throw new HomeError('not-writable', folder, message, { cause });
   }
 }
 
-const fix = 'fix that, or set PEER_HOME to another folder';
+const folderAdvice = 'fix that, or set PEER_HOME to another folder';
 
-export const notAFolder = (folder: string, cause: unknown): HomeError =>
-  new HomeError('not-a-folder', folder, `${folder} is not a folder: ${fix}`, { cause });
+export const notAFolderError = (folder: string, cause: unknown): HomeError =>
+  new HomeError('not-a-folder', folder, `${folder} is not a folder: ${folderAdvice}`, { cause });
 
 /**
- * Also creates missing parents. Does not use `recursive`: if a parent refuses with ENOENT (below /proc), Node tries
- * forever.
+ * Creates a folder and its missing parents. Avoids `recursive`, with which Node loops forever if a parent fails with
+ * ENOENT (as under /proc).
  */
 async function makeFolder(folder: string): Promise<void> {
-  const make = (): Promise<void> => mkdir(folder, { mode: 0o700 });
+  const create = (): Promise<void> => mkdir(folder, { mode: 0o700 });
   try {
-    await make().catch(async (error: unknown) => {
-      if (codeOf(error) !== 'ENOENT') throw error;
+    await create().catch(async (error: unknown) => {
+      if (errorCodeOf(error) !== 'ENOENT') throw error;
       await makeFolder(dirname(folder));
-      await make();
+      await create();
     });
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST' || !(await stat(folder)).isDirectory()) throw error;
+    if (errorCodeOf(error) !== 'EEXIST' || !(await stat(folder)).isDirectory()) throw error;
   }
 }

@@ -12,13 +12,13 @@ import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { messageOf } from '../../base/exit.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
 import { WriteCount } from '../store/write-count.ts';
 import { HomeError } from './errors.ts';
 import { createAtomically, readSecret, syncFolder } from './files.ts';
 import type { Home } from './home.ts';
 
-/** The identity of a peer: an Ed25519 key. Its public half is the peer's id. */
+/** A peer's identity: an Ed25519 key pair. The peer id is derived from the public key. */
 export interface Identity {
   readonly peer: PeerId;
   readonly privateKey: Ed25519PrivateKey;
@@ -26,27 +26,28 @@ export interface Identity {
 }
 
 /**
- * This home's identity, created by the first call. The file contains libp2p's protobuf of the key in base64.
+ * Loads the identity, and creates it on first use. The file holds the key in libp2p's protobuf format, base64-encoded.
  * @throws HomeError `bad-identity`.
  */
 export async function loadIdentity(home: Home): Promise<Identity> {
-  const found = await readIdentity(home);
-  if (found !== null) return found;
-  // The count must exist before the key: a key without a count was copied here without its store and may have voted.
+  const existing = await readIdentity(home);
+  if (existing !== null) return existing;
+  // Create the write count before the key. A key without a count is treated as copied here without its store, and may
+  // have voted.
   await new WriteCount(home.store).create();
-  const made = await generateKeyPair('Ed25519');
-  const text = `${Buffer.from(privateKeyToProtobuf(made)).toString('base64')}\n`;
-  if (await createAtomically(home.identity, text)) return identityOf(made);
+  const privateKey = await generateKeyPair('Ed25519');
+  const text = `${Buffer.from(privateKeyToProtobuf(privateKey)).toString('base64')}\n`;
+  if (await createAtomically(home.identity, text)) return toIdentity(privateKey);
   return loadIdentity(home);
 }
 
 /**
- * This home's identity, or null if it has none yet.
+ * Reads the identity. Returns null if there is none yet.
  * @throws HomeError `bad-identity`.
  */
 export async function readIdentity(home: Home): Promise<Identity | null> {
-  const found = await readSecret(home.identity);
-  return found === null ? null : parseIdentity(home.identity, found);
+  const text = await readSecret(home.identity);
+  return text === null ? null : parseIdentity(home.identity, text);
 }
 
 /** Deletes this home's identity. The next `loadIdentity` creates a new one. */
@@ -55,16 +56,16 @@ export async function removeIdentity(home: Home): Promise<void> {
   await syncFolder(home.folder);
 }
 
-/** An identity that is not saved, for a client that asks once and exits. */
-export async function temporaryIdentity(): Promise<Identity> {
-  return identityOf(await generateKeyPair('Ed25519'));
+/** Creates an unsaved identity for a short-lived client. */
+export async function createTemporaryIdentity(): Promise<Identity> {
+  return toIdentity(await generateKeyPair('Ed25519'));
 }
 
 function parseIdentity(path: string, text: string): Identity {
   try {
     const key = privateKeyFromProtobuf(Buffer.from(text.trim(), 'base64'));
     if (key.type !== 'Ed25519') throw new Error(`the key is of type ${key.type}, not Ed25519`);
-    const identity = identityOf(key);
+    const identity = toIdentity(key);
     const probe = new Uint8Array(1);
     if (!createVerify()(identity.peer, probe, identity.sign(probe))) throw new Error('its two halves do not match');
     return identity;
@@ -75,7 +76,7 @@ function parseIdentity(path: string, text: string): Identity {
   }
 }
 
-function identityOf(privateKey: Ed25519PrivateKey): Identity {
+function toIdentity(privateKey: Ed25519PrivateKey): Identity {
   const jwk = { ...publicJwk(privateKey.publicKey.raw), d: base64url(privateKey.raw.subarray(0, 32)) };
   const key = createPrivateKey({ key: jwk, format: 'jwk' });
   return {
@@ -85,24 +86,27 @@ function identityOf(privateKey: Ed25519PrivateKey): Identity {
   };
 }
 
-const keysKept = 1_000;
+const maxCachedKeys = 1_000;
 
-/** Checks signatures with the key in the peer's id. Returns false for invalid input, and never throws. */
+/**
+ * Creates a function that verifies a signature with the public key in a peer id. That function returns false for
+ * invalid input and never throws.
+ */
 export function createVerify(): Verify {
   const keys = new Map<PeerId, KeyObject | null>();
   return (peer, bytes, signature) => {
     let key = keys.get(peer);
     if (key === undefined) {
       key = publicKeyOf(peer);
-      keepNewest(keys, peer, key, keysKept);
+      setBounded(keys, peer, key, maxCachedKeys);
     }
     return key !== null && verifyBytes(null, bytes, key, signature);
   };
 }
 
 /**
- * Null if the id is invalid, has another type of key, or is not in the usual form. So each key has exactly one valid
- * id.
+ * Extracts the public key from a peer id. Returns null if the id is invalid, not Ed25519, or not canonical, so that
+ * each key has exactly one valid id.
  */
 function publicKeyOf(peer: PeerId): KeyObject | null {
   try {

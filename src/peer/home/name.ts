@@ -1,27 +1,30 @@
 import { hostname } from 'node:os';
 import { nameSchema } from '../../protocol/values/schemas.ts';
-import { readIfIntact, writeAtomically } from './files.ts';
+import { tryReadFile, writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
 
-/** The last name given to this peer, or null if it never got one. */
-export async function keptName({ name }: Home): Promise<string | null> {
-  const [given, ofPc] = (await readIfIntact(name))?.trim().split('\n') ?? [];
-  const parsed = nameSchema.safeParse(given?.trim());
-  return parsed.success && (ofPc === undefined || ofPc === defaultName()) ? parsed.data : null;
+/**
+ * Reads this peer's saved name. Returns null if there is none, or if it was derived from a hostname that has since
+ * changed.
+ */
+export async function readSavedName({ name }: Home): Promise<string | null> {
+  const [savedName, savedHostname] = (await tryReadFile(name))?.trim().split('\n') ?? [];
+  const parsed = nameSchema.safeParse(savedName?.trim());
+  return parsed.success && (savedHostname === undefined || savedHostname === defaultName()) ? parsed.data : null;
 }
 
 /** @throws HomeError `not-writable`. */
-export const keepName = (home: Home, name: string): Promise<void> => writeAtomically(home.name, `${name}\n`);
+export const saveName = (home: Home, name: string): Promise<void> => writeAtomically(home.name, `${name}\n`);
 
 /**
- * For a peer whose name another PC has, too. If it was named after its PC, a second line says how that was called: once a
- * person renames the PC, the peer is named after it again.
+ * Saves the name that a peer chose to resolve a clash with another PC. If that name derives from the hostname, a second
+ * line records the hostname, so that the saved name is dropped when the user renames the PC.
  */
-export const keepNewName = (home: Home, name: string): Promise<void> =>
-  keepName(home, name.startsWith(`${defaultName()}-`) ? `${name}\n${defaultName()}` : name);
+export const saveNameAfterClash = (home: Home, name: string): Promise<void> =>
+  saveName(home, name.startsWith(`${defaultName()}-`) ? `${name}\n${defaultName()}` : name);
 
 /** The default name of a peer: the hostname without its domain. */
 export function defaultName(): string {
-  const [first = ''] = hostname().split('.');
-  return first.slice(0, 100) || 'peer';
+  const [shortName = ''] = hostname().split('.');
+  return shortName.slice(0, 100) || 'peer';
 }

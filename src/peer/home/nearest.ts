@@ -1,31 +1,38 @@
 /**
- * The word in `words` that a mistyped word most likely stands for, or null if none is similar. One letter in three may
- * be wrong, missing or extra. Two swapped letters count as one mistake.
+ * Returns the entry of `words` that is closest to a mistyped word, or null if none is close. One letter in three may be
+ * wrong, missing or extra. Two swapped letters count as one edit.
  */
-export function nearest(word: string, words: readonly string[]): string | null {
-  const most = Math.floor(Math.min(word.length, longest) / 3);
+export function findClosestWord(word: string, words: readonly string[]): string | null {
+  const maxDistance = Math.floor(Math.min(word.length, maxWordLength) / 3);
   const [best] = words
-    .map((one) => ({ one, slips: slipsBetween(word.slice(0, longest).toLowerCase(), one.toLowerCase()) }))
-    .filter(({ slips }) => slips <= most)
+    .map((one) => ({ one, slips: editDistance(word.slice(0, maxWordLength).toLowerCase(), one.toLowerCase()) }))
+    .filter(({ slips }) => slips <= maxDistance)
     .sort((a, b) => a.slips - b.slips);
   return best?.one ?? null;
 }
 
-/** In letters. All known words are shorter. */
-const longest = 40;
+/** Input is truncated to this length. All known words are shorter. */
+const maxWordLength = 40;
 
-/** The optimal string alignment distance. */
-function slipsBetween(a: string, b: string): number {
-  let before: readonly number[] = [];
+/** Computes the optimal string alignment distance. */
+function editDistance(a: string, b: string): number {
+  let previousRow: readonly number[] = [];
   let row: readonly number[] = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i];
     for (let j = 1; j <= b.length; j += 1) {
-      const changed = at(row, j - 1) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      const substitutionCost = at(row, j - 1) + (a[i - 1] === b[j - 1] ? 0 : 1);
       const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      next.push(Math.min(at(row, j) + 1, at(next, j - 1) + 1, changed, isSwap ? at(before, j - 2) + 1 : changed));
+      next.push(
+        Math.min(
+          at(row, j) + 1,
+          at(next, j - 1) + 1,
+          substitutionCost,
+          isSwap ? at(previousRow, j - 2) + 1 : substitutionCost,
+        ),
+      );
     }
-    [before, row] = [row, next];
+    [previousRow, row] = [row, next];
   }
   return at(row, b.length);
 }

@@ -4,7 +4,10 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { NetworkError } from './errors.ts';
 
-/** Whether TCP can dial the address directly. A route through a relay is found again each time. */
+/**
+ * Whether the address can be dialled directly over TCP. Relay addresses are excluded: relay routes are discovered anew
+ * each time.
+ */
 export function isDialable(address: string): boolean {
   try {
     const names = multiaddr(address)
@@ -17,25 +20,25 @@ export function isDialable(address: string): boolean {
 }
 
 export interface SocketAddress {
-  /** An IP address, one with a zone (`fe80::1%eth0`), or a name. */
+  /** An IP address, optionally with a zone (`fe80::1%eth0`), or a host name. */
   readonly host: string;
   readonly port: number;
 }
 
-/** Null for an address without a TCP port. */
-export function socketAddress(address: string): SocketAddress | null {
+/** Extracts host and port from a multiaddr. Returns null if it has no TCP port. */
+export function toSocketAddress(address: string): SocketAddress | null {
   const [, zone, host, port] =
     /^(?:\/ip6zone\/([^/]+))?\/(?:ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d+)/.exec(address) ?? [];
   return host === undefined ? null : { host: zone === undefined ? host : `${host}%${zone}`, port: Number(port) };
 }
 
-/** The multiaddr of an IP address, with or without a zone, and a TCP port. */
-export function tcpAddress({ host, port }: SocketAddress): string {
+/** Formats an IP address, with an optional zone, and a TCP port as a multiaddr. */
+export function toTcpMultiaddr({ host, port }: SocketAddress): string {
   const [ip = '', zone] = host.split('%');
   return `${zone === undefined ? '' : `/ip6zone/${zone}`}/${isIPv6(ip) ? 'ip6' : 'ip4'}/${ip}/tcp/${port}`;
 }
 
-/** Ids also come from files and from other peers. */
+/** Validates a peer id from a file or from another peer. */
 export function isPeerId(text: string): boolean {
   try {
     peerIdFromString(text);
@@ -45,14 +48,14 @@ export function isPeerId(text: string): boolean {
   }
 }
 
-/** The peer id that an address ends in, if any. */
-export const peerIn = (address: string): PeerId | null =>
+/** Returns the last peer id in a multiaddr, or null. */
+export const peerIdInAddress = (address: string): PeerId | null =>
   (multiaddr(address)
     .getComponents()
     .findLast(({ name }) => name === 'p2p')?.value as PeerId | undefined) ?? null;
 
 /** @throws NetworkError `bad-address` */
-export function requireAddress(address: string): void {
+export function assertDialable(address: string): void {
   if (isDialable(address)) return;
   throw new NetworkError(
     'bad-address',
@@ -63,16 +66,16 @@ export function requireAddress(address: string): void {
 
 const isLoopback = (address: Multiaddr): boolean => /^\/(ip4\/127\.|ip6\/::1\/)/.test(address.toString());
 
-export const loopbackLast = (addresses: readonly Multiaddr[]): readonly Multiaddr[] => [
+export const sortLoopbackLast = (addresses: readonly Multiaddr[]): readonly Multiaddr[] => [
   ...addresses.filter((address) => !isLoopback(address)),
   ...addresses.filter(isLoopback),
 ];
 
 /**
- * The addresses to announce. On another machine, a loopback address leads to that machine itself, so loopback addresses
- * are included only if there are no others.
+ * Returns the addresses to announce. Loopback addresses are useless to other machines, so they are included only if
+ * there is no other address.
  */
-export function announceable(addresses: readonly Multiaddr[]): Multiaddr[] {
+export function announceableAddresses(addresses: readonly Multiaddr[]): Multiaddr[] {
   const external = addresses.filter((address) => !isLoopback(address));
   return external.length > 0 ? external : [...addresses];
 }

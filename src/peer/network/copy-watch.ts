@@ -1,70 +1,83 @@
 import type { Hello, ProcessInstance } from '../../protocol/mesh/hello.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
-import { socketAddress } from './address.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { toSocketAddress } from './address.ts';
 import type { ConnectionObstacle } from './obstacles.ts';
 
-/** A copy that runs takes the neighbour's link again and again. */
-const forgottenMs = 60_000;
-/** Commands on PCs without a running peer come with a new identity each time. */
-const peersKept = 1_000;
+/**
+ * A detection expires after this time. A duplicate that is still running keeps taking over the neighbour's link, which
+ * renews the detection.
+ */
+const detectionTtlMs = 60_000;
+/** Bounds the maps: a command on a PC without a running peer connects with a new identity each time. */
+const maxTrackedPeers = 1_000;
 
-/** Who is let in, and what they have said. */
-interface Greetings {
+/** Accepts or refuses hellos, and stores the accepted ones. */
+interface HelloValidator {
   accept(from: PeerId, hello: Uint8Array): string | null;
-  /** The last hello that was accepted. */
+  /** Returns the peer's last accepted hello. */
   helloOf(peer: PeerId): Hello | null;
 }
 
 /**
- * Finds out from what neighbours say whether another process runs with this peer's identity. Multicast shows that at
- * once, but many networks between PCs have none.
+ * Uses the neighbours' hellos to detect another process that runs with this peer's identity. Multicast reveals a
+ * duplicate immediately, but many networks do not carry multicast.
  */
-export class CopyWatch {
+export class DuplicateDetector {
   readonly #startedAt: number;
-  readonly #greetings: Greetings;
-  /** Neighbours that have accepted this process since they last named another one. */
-  readonly #accepted = new Map<PeerId, true>();
+  readonly #hellos: HelloValidator;
+  /** Neighbours that have accepted this process since they last reported a different process. */
+  readonly #acceptedBy = new Map<PeerId, true>();
   /**
-   * When the process that each neighbour named last was started. After this peer was started again, a neighbour may greet
-   * on two connections at once, and still name the run before. Each neighbour does that once, so the second time counts.
+   * The start time of the process that each neighbour last reported. After a restart of this peer, a neighbour may send
+   * hellos on two connections at once and still report the previous process. That happens once per neighbour, so only a
+   * second report counts.
    */
-  readonly #named = new Map<PeerId, number>();
-  #found: { readonly run: ProcessInstance; readonly at: number } | null = null;
+  readonly #reportedStartTimes = new Map<PeerId, number>();
+  #detected: { readonly run: ProcessInstance; readonly at: number } | null = null;
 
-  /** `startedAt`: when this process started. */
-  constructor(startedAt: number, greetings: Greetings) {
+  /** `startedAt` is the start time of this process. */
+  constructor(startedAt: number, hellos: HelloValidator) {
     this.#startedAt = startedAt;
-    this.#greetings = greetings;
+    this.#hellos = hellos;
   }
 
-  /** This peer's hello for a neighbour, which also says whom this peer has met as that one. */
-  completed(hello: Hello, to: PeerId): Hello {
-    const host = hello.advert.addresses.map(socketAddress).find((socket) => socket !== null)?.host ?? 'unknown';
-    const met = this.#greetings.helloOf(to)?.run;
+  /**
+   * Adds two fields to an outgoing hello: `run` identifies this process, and `met` identifies the process last seen
+   * with the neighbour's identity.
+   */
+  annotateHello(hello: Hello, to: PeerId): Hello {
+    const host = hello.advert.addresses.map(toSocketAddress).find((socket) => socket !== null)?.host ?? 'unknown';
+    const met = this.#hellos.helloOf(to)?.run;
     return { ...hello, run: { startedAt: this.#startedAt, host }, ...(met && { met }) };
   }
 
-  /** Null if the neighbour is accepted, otherwise the reason for the refusal. */
+  /**
+   * Checks a hello and looks for evidence of a duplicate. Returns null to accept the neighbour, or the reason to refuse
+   * it.
+   */
   accept(from: PeerId, hello: Uint8Array, now: number = performance.now()): string | null {
-    const refusal = this.#greetings.accept(from, hello);
-    const met = refusal === null ? this.#greetings.helloOf(from)?.met : undefined;
-    if (met === undefined || met.startedAt === this.#startedAt || !this.#accepted.delete(from)) return refusal;
-    if (this.#named.get(from) === met.startedAt) this.#found = { run: met, at: now };
-    keepNewest(this.#named, from, met.startedAt, peersKept);
+    const refusal = this.#hellos.accept(from, hello);
+    const met = refusal === null ? this.#hellos.helloOf(from)?.met : undefined;
+    if (met === undefined || met.startedAt === this.#startedAt || !this.#acceptedBy.delete(from)) return refusal;
+    if (this.#reportedStartTimes.get(from) === met.startedAt) this.#detected = { run: met, at: now };
+    setBounded(this.#reportedStartTimes, from, met.startedAt, maxTrackedPeers);
     return refusal;
   }
 
-  accepted(by: PeerId): void {
-    keepNewest(this.#accepted, by, true, peersKept);
+  onAcceptedBy(by: PeerId): void {
+    setBounded(this.#acceptedBy, by, true, maxTrackedPeers);
   }
 
-  /** Adds the copy to what the network has found, unless that contains it. */
-  added(found: readonly ConnectionObstacle[], now: number = performance.now()): readonly ConnectionObstacle[] {
-    const copy = this.#found;
-    if (copy === null || now - copy.at >= forgottenMs) return found;
-    if (found.some(({ type }) => type === 'copied-identity')) return found;
-    const { host, startedAt } = copy.run;
-    return [...found, { type: 'copied-identity', host, mustStop: startedAt < this.#startedAt }];
+  /** Appends a recently detected duplicate to `obstacles`, unless the list already reports one. */
+  appendObstacle(
+    obstacles: readonly ConnectionObstacle[],
+    now: number = performance.now(),
+  ): readonly ConnectionObstacle[] {
+    const duplicate = this.#detected;
+    if (duplicate === null || now - duplicate.at >= detectionTtlMs) return obstacles;
+    if (obstacles.some(({ type }) => type === 'copied-identity')) return obstacles;
+    const { host, startedAt } = duplicate.run;
+    return [...obstacles, { type: 'copied-identity', host, mustStop: startedAt < this.#startedAt }];
   }
 }

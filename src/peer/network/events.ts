@@ -1,15 +1,15 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
 
-/** Events for logs and `doctor`, never for decisions. */
+/** Diagnostic events for logs and `doctor`. No behaviour may depend on them. */
 export type NetworkEvent =
   | { readonly event: 'listening'; readonly addresses: readonly string[] }
   | { readonly event: 'dial-failed'; readonly target: string; readonly reason: string }
   /** `by` says which side refused the other's hello. */
   | { readonly event: 'link-refused'; readonly peer: PeerId; readonly by: 'us' | 'them'; readonly reason: string }
-  /** The peer could not be reached directly, but through a neighbour. */
+  /** The peer is unreachable directly and was connected through a neighbour. */
   | { readonly event: 'relayed'; readonly peer: PeerId; readonly through: PeerId }
   | { readonly event: 'link-lost'; readonly peer: PeerId; readonly reason: string }
-  /** Dropped, because no receiver would accept it. */
+  /** The message was dropped, because no receiver would accept its size. */
   | { readonly event: 'message-too-large'; readonly to: PeerId | 'gossip'; readonly sizeBytes: number }
   /** Peers on this interface can be found only with `--peer`. */
   | { readonly event: 'multicast-failed'; readonly reason: string };

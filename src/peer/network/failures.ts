@@ -3,10 +3,11 @@ import { NetworkError } from './errors.ts';
 import type { NetworkHandler } from './network.ts';
 
 /**
- * libp2p combines the errors of several addresses into one, and its messages do not mention a timeout or a wrong key.
+ * Describes a dial error for users. libp2p aggregates the errors of several addresses, and its messages mention neither
+ * a timeout nor a wrong key.
  */
-export function dialFailure(error: unknown): string {
-  if (error instanceof AggregateError) return [...new Set(error.errors.map(dialFailure))].join('; ');
+export function describeDialError(error: unknown): string {
+  if (error instanceof AggregateError) return [...new Set(error.errors.map(describeDialError))].join('; ');
   switch (error instanceof Error ? error.name : '') {
     case 'AbortError':
     case 'TimeoutError':
@@ -18,47 +19,50 @@ export function dialFailure(error: unknown): string {
   }
 }
 
-/** Whether something answered there that has another key. */
-export function isOtherKey(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.some(isOtherKey);
+/** Whether a dial failed because the remote side has a different mesh key. */
+export function isKeyMismatch(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.some(isKeyMismatch);
   return error instanceof Error && error.name === 'EncryptionFailedError';
 }
 
-/** libp2p passes on no error code, only a text that starts with it. */
-export const isPortTaken = (error: unknown): boolean =>
+/** Checks the message text, because libp2p does not pass on the error code. */
+export const isPortInUse = (error: unknown): boolean =>
   error instanceof NetworkError && messageOf(error.cause).includes('EADDRINUSE');
 
 export function listenError(listen: readonly string[], error: unknown): NetworkError {
   const text = messageOf(error);
-  const address = listen.find((one) => text.includes(`\n  ${one}: `)) ?? listen.join(', ');
+  const address = listen.find((candidate) => text.includes(`\n  ${candidate}: `)) ?? listen.join(', ');
   const message = text.includes('EADDRINUSE')
     ? `the port of ${address} is in use: choose another one, or stop what uses it`
-    : `cannot listen on ${address}: ${inWords(/\b(E[A-Z]{3,})\b/.exec(text)?.[1] ?? text)}`;
+    : `cannot listen on ${address}: ${explainListenError(/\b(E[A-Z]{3,})\b/.exec(text)?.[1] ?? text)}`;
   return new NetworkError('listen-failed', address, message, { cause: error });
 }
 
-const inWords = (reason: string): string => reasons[reason] ?? reason;
+const explainListenError = (reason: string): string => listenErrorHints[reason] ?? reason;
 
-const reasons: Readonly<Record<string, string>> = {
+const listenErrorHints: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'this PC has no such address, use /ip4/0.0.0.0 for all its addresses',
   ENOTFOUND: 'unknown host name, use an address of this PC',
   EACCES: 'this user may not open that port, use one from 1024 up',
 };
 
-/** A handler that throws is a bug. It must end the process instead of getting lost in a stream's promise. */
-export function ending(handler: NetworkHandler): NetworkHandler {
-  const end = (error: unknown): void =>
+/**
+ * Wraps a handler so that an exception crashes the process. A throwing handler is a bug, and a stream's promise would
+ * swallow the error.
+ */
+export function withCrashOnError(handler: NetworkHandler): NetworkHandler {
+  const throwUncaught = (error: unknown): void =>
     queueMicrotask(() => {
       throw error;
     });
   const guard =
-    <A extends readonly unknown[], R>(call: (...args: A) => R, otherwise: R) =>
+    <A extends readonly unknown[], R>(call: (...args: A) => R, fallback: R) =>
     (...args: A): R => {
       try {
         return call(...args);
       } catch (error) {
-        end(error);
-        return otherwise;
+        throwUncaught(error);
+        return fallback;
       }
     };
   return {

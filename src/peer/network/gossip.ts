@@ -4,36 +4,37 @@ import type { Libp2p } from '@libp2p/interface';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { NetworkHandler } from './network.ts';
 
-/** Far below the score at which gossipsub ignores a neighbour. */
-const heldBack = -1_000;
+/** Far below the threshold at which gossipsub ignores a neighbour. */
+const rateLimitedScore = -1_000;
 
-/** All other weights are for networks of strangers. */
-const forgeriesOnly = createTopicScoreParams({
+/** Scores only invalid messages. The other weights are meant for networks of untrusted peers. */
+const topicScoreParams = createTopicScoreParams({
   topicWeight: 1,
   timeInMeshWeight: 0,
   firstMessageDeliveriesWeight: 0,
   meshMessageDeliveriesWeight: 0,
   meshFailurePenaltyWeight: 0,
   invalidMessageDeliveriesWeight: -1,
-  // After a flood, it takes about half a minute until the neighbour is heard again.
+  // After a flood of invalid messages, the neighbour's score recovers in about 30 s.
   invalidMessageDeliveriesDecay: 0.9,
 });
 
 /**
- * gossipsub ignores a neighbour with a low score before it checks any signature, which takes most of the time. Two things
- * lower the score: forged messages, which no healthy peer sends or passes on, and sending more than is allowed.
+ * Builds gossipsub's score parameters. gossipsub drops a low-scoring neighbour's messages before the expensive
+ * signature check. Two things lower the score: forged messages, which no healthy peer sends or forwards, and exceeding
+ * the rate limit.
  */
-export const scoresBy = (
+export const createScoreParams = (
   mayGossip: (peer: PeerId) => boolean,
   topics: readonly string[],
 ): GossipsubOpts['scoreParams'] => ({
-  topics: Object.fromEntries(topics.map((topic) => [topic, forgeriesOnly])),
-  appSpecificScore: (peer) => (mayGossip(peer as PeerId) ? 0 : heldBack),
+  topics: Object.fromEntries(topics.map((topic) => [topic, topicScoreParams])),
+  appSpecificScore: (peer) => (mayGossip(peer as PeerId) ? 0 : rateLimitedScore),
   // Otherwise 12 or more peers behind one address get no messages.
   IPColocationFactorWeight: 0,
 });
 
-/** What a peer gossips that sends too much is not passed on either, so the others do not get it through this one. */
+/** Ignores gossip from authors over their rate limit. Ignored messages are not forwarded to other peers either. */
 export function limitGossip(
   node: Libp2p<{ pubsub: GossipSub }>,
   handler: Pick<NetworkHandler, 'mayGossip'>,

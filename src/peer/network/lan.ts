@@ -1,38 +1,40 @@
 import type { Connection } from '@libp2p/interface';
 import { spawn } from '../../base/supervisor.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { socketAddress, tcpAddress } from './address.ts';
+import { toSocketAddress, toTcpMultiaddr } from './address.ts';
 import type { Dialer } from './dialing/dialer.ts';
-import { takesConnection } from './dialing/probe.ts';
-import { type Heard, LanDiscovery, type LanDiscoveryOptions } from './discovery/mdns.ts';
-import type { Interfaces } from './discovery/multicast.ts';
-import { type ConnectionObstacle, Obstacles } from './obstacles.ts';
+import { acceptsConnection } from './dialing/probe.ts';
+import { LanDiscovery, type LanDiscoveryOptions, type PeerAnnouncement } from './discovery/mdns.ts';
+import type { NetworkInterfaces } from './discovery/multicast.ts';
+import { type ConnectionObstacle, ObstacleTracker } from './obstacles.ts';
 import type { Neighbour } from './streams/neighbour.ts';
 
-export interface LanHost extends Omit<LanDiscoveryOptions, 'onPeer' | 'onCopy' | 'onOtherMesh'> {
-  readonly dialer: Pick<Dialer, 'announced' | 'isReached' | 'isSelfAt'>;
+export interface LanHost extends Omit<LanDiscoveryOptions, 'onPeer' | 'onDuplicate' | 'onOtherMesh'> {
+  readonly dialer: Pick<Dialer, 'onAnnounced' | 'isDirectlyConnected' | 'isSelfAt'>;
   neighbour(peer: PeerId): Pick<Neighbour, 'isUp' | 'isRefused' | 'losesLargePackets'> | undefined;
-  /** One of the two PCs no longer has the address that these connections use. */
-  moved(peer: PeerId, isStale: (connection: Connection) => boolean): void;
+  /**
+   * Called when the address that some connections to `peer` use has disappeared. `isStale` selects those connections.
+   */
+  onAddressLost(peer: PeerId, isStale: (connection: Connection) => boolean): void;
 }
 
-/** The local network: dials the peers that are heard there, and finds out why some cannot be connected. */
-export class Lan {
+/** Dials the peers that mDNS discovers on the local network, and diagnoses why some cannot be connected. */
+export class LanConnector {
   private readonly host: LanHost;
   private readonly discovery: LanDiscovery;
-  private readonly obstaclesFound = new Obstacles();
-  /** A peer that has met others of its mesh is in the right one, even if it is alone now. */
-  private hasMetOthers = false;
-  /** What each peer announced last. */
-  private readonly announced = new Map<PeerId, Heard>();
+  private readonly obstacleTracker = new ObstacleTracker();
+  /** Once this peer has had a neighbour, it is in the right mesh, so other meshes are no longer reported. */
+  private hasHadNeighbour = false;
+  /** Each peer's last announcement. */
+  private readonly lastAnnouncements = new Map<PeerId, PeerAnnouncement>();
 
   constructor(host: LanHost) {
     this.host = host;
     this.discovery = new LanDiscovery({
       ...host,
-      onPeer: (heard) => this.heard(heard),
-      onCopy: (heard) => spawn('checking for a copy of this peer', () => this.heardCopy(heard)),
-      onOtherMesh: (name, from) => this.obstaclesFound.heardMesh(name, from, performance.now()),
+      onPeer: (announcement) => this.onAnnouncement(announcement),
+      onDuplicate: (announcement) => spawn('checking for a copy of this peer', () => this.checkDuplicate(announcement)),
+      onOtherMesh: (name, from) => this.obstacleTracker.recordOtherMesh(name, from, performance.now()),
     });
   }
 
@@ -41,72 +43,83 @@ export class Lan {
   }
 
   obstacles(): readonly ConnectionObstacle[] {
-    this.obstaclesFound.forget((peer) => this.isMet(peer));
-    this.noteCompany();
-    const found = this.obstaclesFound.list(!this.hasMetOthers);
-    // A peer with neighbours is refused only on an interface that it does not need.
-    const code = this.host.neighbours() === 0 ? this.discovery.refusal() : null;
-    return code === null ? found : [{ type: 'sending-refused', code }, ...found];
+    this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
+    this.updateHasHadNeighbour();
+    const tracked = this.obstacleTracker.list(!this.hasHadNeighbour);
+    // Report blocked multicast only without neighbours. With neighbours, the blocked interface is not needed.
+    const code = this.host.neighbours() === 0 ? this.discovery.sendErrorCode() : null;
+    return code === null ? tracked : [{ type: 'sending-refused', code }, ...tracked];
   }
 
-  /** Must be called about once per second. */
-  watch(interfaces: Interfaces): void {
-    this.discovery.follow(interfaces);
-    this.noteCompany();
-    this.obstaclesFound.forget((peer) => this.isMet(peer));
-    for (const { peer, host, port } of this.obstaclesFound.overdue(performance.now()))
-      spawn('examining a peer', () => this.examine(peer, host, port));
+  /** Checks for interface changes and diagnoses overdue peers. Call it about once per second. */
+  tick(interfaces: NetworkInterfaces): void {
+    this.discovery.updateInterfaces(interfaces);
+    this.updateHasHadNeighbour();
+    this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
+    for (const { peer, host, port } of this.obstacleTracker.dueForDiagnosis(performance.now()))
+      spawn('examining a peer', () => this.diagnose(peer, host, port));
   }
 
-  private noteCompany(): void {
-    this.hasMetOthers ||= this.host.neighbours() > 0;
+  private updateHasHadNeighbour(): void {
+    this.hasHadNeighbour ||= this.host.neighbours() > 0;
   }
 
-  private heard(heard: Heard): void {
-    const { peer, addresses } = heard;
-    const last = this.announced.get(peer);
-    // A peer that is up may be connected only through another one.
-    if (heard === last && this.host.neighbour(peer)?.isUp() && this.host.dialer.isReached(peer)) return;
-    // The source address of an announcement is the only one that certainly leads to its sender.
-    this.host.dialer.announced(peer, [...sourcesOf(heard), ...addresses]);
-    if (!this.isMet(peer)) this.obstaclesFound.heard(heard, performance.now());
-    const gone = last === undefined ? [] : hostsOf(last).filter((one) => !hostsOf(heard).includes(one));
-    this.announced.set(peer, heard);
-    if (gone.length > 0)
-      this.host.moved(peer, ({ remoteAddr }) => gone.includes(socketAddress(remoteAddr.toString())?.host ?? ''));
+  private onAnnouncement(announcement: PeerAnnouncement): void {
+    const { peer, addresses } = announcement;
+    const previous = this.lastAnnouncements.get(peer);
+    // Check for a direct connection too: a peer that is up may only be relayed.
+    if (announcement === previous && this.host.neighbour(peer)?.isUp() && this.host.dialer.isDirectlyConnected(peer))
+      return;
+    // Try the source address first: it is the only address known to lead to the sender.
+    this.host.dialer.onAnnounced(peer, [...sourceAddressesOf(announcement), ...addresses]);
+    if (!this.isUpOrRefused(peer)) this.obstacleTracker.recordPeer(announcement, performance.now());
+    const lostHosts =
+      previous === undefined ? [] : hostsOf(previous).filter((host) => !hostsOf(announcement).includes(host));
+    this.lastAnnouncements.set(peer, announcement);
+    if (lostHosts.length > 0)
+      this.host.onAddressLost(peer, ({ remoteAddr }) =>
+        lostHosts.includes(toSocketAddress(remoteAddr.toString())?.host ?? ''),
+      );
   }
 
-  private isMet(peer: PeerId): boolean {
+  private isUpOrRefused(peer: PeerId): boolean {
     const neighbour = this.host.neighbour(peer);
     return neighbour !== undefined && (neighbour.isUp() || neighbour.isRefused());
   }
 
   /**
-   * Anybody can repeat an announcement from before the last restart, so the other side must prove that it has this
-   * peer's private key.
+   * Records a duplicate of this peer only after it proves that it has this peer's private key. Anyone could replay an
+   * announcement from before the last restart.
    */
-  private async heardCopy(heard: Heard): Promise<void> {
-    if (!(await this.host.dialer.isSelfAt(sourcesOf(heard)))) return;
-    this.obstaclesFound.heardCopy(heard.host, heard.startedAt < this.host.self.startedAt, performance.now());
+  private async checkDuplicate(announcement: PeerAnnouncement): Promise<void> {
+    if (!(await this.host.dialer.isSelfAt(sourceAddressesOf(announcement)))) return;
+    this.obstacleTracker.recordDuplicate(
+      announcement.host,
+      announcement.startedAt < this.host.self.startedAt,
+      performance.now(),
+    );
   }
 
-  /** Blames the network only if the neighbour has shown that it is not just slow. */
-  private async examine(peer: PeerId, host: string, port: number): Promise<void> {
-    const isReached = (await takesConnection([tcpAddress({ host, port })])) === true;
+  /**
+   * Determines why a peer is not connected. Reports packet loss only if the neighbour has shown that it is not merely
+   * slow.
+   */
+  private async diagnose(peer: PeerId, host: string, port: number): Promise<void> {
+    const isReachable = (await acceptsConnection([toTcpMultiaddr({ host, port })])) === true;
     const isLossy = this.host.neighbour(peer)?.losesLargePackets() === true;
-    const found = isLossy ? 'loses-large-packets' : isReached ? 'slow-to-answer' : 'takes-no-connection';
-    this.obstaclesFound.examined(peer, found, performance.now());
+    const diagnosis = isLossy ? 'loses-large-packets' : isReachable ? 'slow-to-answer' : 'takes-no-connection';
+    this.obstacleTracker.recordDiagnosis(peer, diagnosis, performance.now());
   }
 }
 
-/** The IP addresses of an announcement. */
-const hostsOf = ({ host, addresses }: Heard): readonly string[] => [
+/** Returns the IP addresses in an announcement. */
+const hostsOf = ({ host, addresses }: PeerAnnouncement): readonly string[] => [
   host,
-  ...addresses.flatMap((address) => socketAddress(address)?.host ?? []),
+  ...addresses.flatMap((address) => toSocketAddress(address)?.host ?? []),
 ];
 
-/** The source address of the announcement, with the ports that it lists. */
-function sourcesOf({ host, addresses }: Heard): readonly string[] {
-  const ports = new Set(addresses.flatMap((address) => socketAddress(address)?.port ?? []));
-  return [...ports].map((port) => tcpAddress({ host, port }));
+/** Combines the announcement's source address with each port that it lists. */
+function sourceAddressesOf({ host, addresses }: PeerAnnouncement): readonly string[] {
+  const ports = new Set(addresses.flatMap((address) => toSocketAddress(address)?.port ?? []));
+  return [...ports].map((port) => toTcpMultiaddr({ host, port }));
 }

@@ -11,7 +11,8 @@ import type { ConnectionObstacle } from './obstacles.ts';
 export interface Network {
   readonly self: PeerId;
   /**
-   * Starts to listen and to look for peers. Resolves once it accepts connections. Without `admission`, the key is enough.
+   * Starts listening and discovering peers. Resolves once connections are accepted. Without `admission`, any peer with
+   * the mesh key is admitted.
    * @throws NetworkError `listen-failed` (port in use, bad address), with the address that failed.
    */
   start(handler: NetworkHandler, admission?: Admission): Promise<void>;
@@ -24,58 +25,70 @@ export interface Network {
    * delivers their content later.
    */
   broadcast(topic: Topic, data: Uint8Array): void;
-  /** Sends a neighbour a copy of something larger than a frame. @throws if the neighbour did not keep it. */
+  /**
+   * Uploads a file to a neighbour. Use it for data that is larger than a frame.
+   * @throws if the neighbour did not store the file.
+   */
   put(to: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Fetches a copy from a neighbour. @throws while reading if the neighbour does not have it or the link breaks. */
+  /**
+   * Downloads a file from a neighbour.
+   * @throws during iteration if the neighbour lacks the file or the link breaks.
+   */
   get(from: PeerId, name: string): AsyncIterable<Uint8Array>;
   /** Remembers a peer's addresses, and keeps dialling it with back-off until it is a neighbour. */
   addPeer(peer: PeerId, addresses: readonly string[]): void;
-  /** Closes all connections to a peer, once it has what was sent to it. */
-  dismiss(peer: PeerId): void;
-  /** The mesh has a new key. Open connections stay. */
+  /** Flushes pending frames, then closes all connections to the peer. */
+  disconnect(peer: PeerId): void;
+  /** Switches to a new mesh key. Open connections are unaffected. */
   changeKey(key: Uint8Array): void;
-  /** Lets one PC that has this secret come to the door. */
-  invite(secret: Uint8Array, forMs: number): void;
-  /** Why this peer cannot connect to others that it knows of. Empty if nothing is wrong. */
+  /** Lets one PC use this secret for the join handshake within `durationMs`. */
+  invite(secret: Uint8Array, durationMs: number): void;
+  /** Returns the reasons why known peers cannot be connected. The list is empty if there is no problem. */
   obstacles(): readonly ConnectionObstacle[];
   /** Bytes since the start, for `status`, metrics and benchmarks. */
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };
   stop(): Promise<void>;
 }
 
-/** What other peers may store here and fetch from here. */
-export type Files = Pick<NetworkHandler, 'onPut' | 'onGet'>;
+/** Handlers for file uploads and downloads by other peers. */
+export type FileHandler = Pick<NetworkHandler, 'onPut' | 'onGet'>;
 
 export const Topics = ['tasks', 'adverts', 'summaries'] as const;
 export type Topic = (typeof Topics)[number];
 
-/** Called one at a time, in order for each neighbour. A handler that throws is a bug and ends the process. */
+/**
+ * Callbacks from the network. They are called one at a time, and in order for each neighbour. A callback that throws is
+ * a bug and crashes the process.
+ */
 export interface NetworkHandler {
-  /** The first frame on every link. Called again for each link. */
+  /** Builds the hello, which is the first frame on every link. */
   hello(to: PeerId): Uint8Array;
-  /** Checks a neighbour's first frame. Null accepts it. A reason closes the link. */
+  /** Checks a neighbour's hello. Returns null to accept it, or a reason to close the link. */
   acceptHello(from: PeerId, hello: Uint8Array): string | null;
   /** The link to a neighbour works in both directions. Called once per link, before any of its frames. */
   onUp(peer: PeerId, link: { readonly addresses: readonly string[] }): void;
   /**
-   * The neighbour is gone: its connection closed, and redials were refused for `graceMs`. A link that is restored
-   * within that time leads to another `onUp` without an `onDown` before it. Its hello may have another incarnation.
-   * `hasEnded`: its PC answers and refuses the connection, so it is the process that is gone, not the network.
+   * Called when a neighbour's connection closed and was not restored within `graceMs`. A link that is restored in time
+   * causes another `onUp` without an `onDown`, and its hello may have a different incarnation. `hasEnded` means that
+   * the PC is reachable but refuses connections: the process has exited.
    */
   onDown(peer: PeerId, hasEnded: boolean): void;
-  /** A promise holds back the neighbour's next frame. What it sends meanwhile waits there. */
+  /**
+   * Handles a frame. Return a promise to apply backpressure: no further frame from this neighbour is delivered until it
+   * resolves.
+   */
   onFrame(from: PeerId, frame: Uint8Array): Promise<void> | undefined;
-  /** A copy from a neighbour. Resolves once it is stored, and rejects if it is not wanted. */
+  /** Handles an upload. Resolves once the file is stored, and rejects to refuse it. */
   onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>;
-  /** A copy that a neighbour asks for, or null if it is not here. */
+  /** Handles a download. Resolves to the file's chunks, or null if the file is not here. */
   onGet(from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null>;
-  /** Whether this peer may gossip now. Otherwise what it says is neither delivered nor passed on. */
+  /** Whether this peer may gossip now. If not, its messages are neither delivered nor forwarded. */
   mayGossip(from: PeerId): boolean;
   /** A gossip message with a verified signature. `from` is its author, not the peer that forwarded it. */
   onGossip(from: PeerId, topic: Topic, data: Uint8Array): void;
 }
 
-/** The other peer has answered that it does not have a file. Any other error leaves that open. */
+/** The remote peer has confirmed that it does not have the file. After any other error, it may still have it. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
 }

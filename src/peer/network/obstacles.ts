@@ -1,125 +1,124 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { keepNewest } from '../../protocol/values/keep-newest.ts';
-import { socketAddress } from './address.ts';
-import type { Heard } from './discovery/mdns.ts';
+import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { toSocketAddress } from './address.ts';
+import type { PeerAnnouncement } from './discovery/mdns.ts';
 
-/** Why this peer cannot connect to another one that it has heard, as far as it can tell. */
+/** The likely reason why this peer cannot connect to another peer. */
 export type ConnectionObstacle =
-  /** Its announcements arrive, but no connection is accepted. A firewall or VPN on either PC can be the cause. */
+  /** The peer's announcements arrive, but it accepts no connection. A firewall or VPN on either PC can cause this. */
   | { readonly type: 'takes-no-connection'; readonly name: string; readonly host: string; readonly port: number }
-  /** It answers, but nothing larger than a handshake gets through. */
+  /** The peer answers, but nothing larger than a handshake gets through. */
   | { readonly type: 'loses-large-packets'; readonly name: string; readonly host: string }
-  /** Its system accepts connections, but the peers do not get to greet each other: one of the PCs is very busy. */
+  /** The peer's host accepts connections, but the hello exchange does not complete: one of the PCs is overloaded. */
   | { readonly type: 'slow-to-answer'; readonly name: string; readonly host: string }
-  /** No peer of this mesh answers at an address that a person gave. */
+  /** No peer of this mesh answers at a user-configured address. */
   | { readonly type: 'no-answer'; readonly address: string }
-  /** The system of this PC does not let the peer send to the local network. `code` is its error. */
+  /** The local OS blocks sending to the local network. `code` is the error code. */
   | { readonly type: 'sending-refused'; readonly code: string }
   | { readonly type: 'other-mesh'; readonly mesh: string; readonly host: string }
-  /** Another process has this peer's identity. The one that was started later must stop. */
+  /** Another process has this peer's identity. The process that started later must stop. */
   | { readonly type: 'copied-identity'; readonly host: string; readonly mustStop: boolean };
 
-/** What keeps a peer that is heard from being connected. */
-export type Hindrance = 'takes-no-connection' | 'loses-large-packets' | 'slow-to-answer';
+/** The diagnosed reason why a discovered peer is not connected. */
+export type ConnectionDiagnosis = 'takes-no-connection' | 'loses-large-packets' | 'slow-to-answer';
 
-/** Two peers that hear each other normally connect within two seconds. */
-export const patienceMs = 10_000;
-/** A slow PC usually connects by itself within this time, so it is not mentioned before. */
-const slowMs = 30_000;
-/** A peer that has been silent for this long may be off. */
-const forgottenMs = 30_000;
-const peersKept = 100;
-const hostsKept = 5;
-const meshesKept = 5;
+/**
+ * How long to wait before diagnosing a missing connection. Peers that discover each other normally connect within 2 s.
+ */
+export const diagnosisDelayMs = 10_000;
+/** How long to wait before reporting a slow peer. A slow PC usually connects within this time. */
+const slowReportDelayMs = 30_000;
+/** An entry expires after this long without an announcement, because its peer may be off. */
+const entryTtlMs = 30_000;
+const maxPeers = 100;
+const maxDuplicateHosts = 5;
+const maxMeshes = 5;
 
 interface Sighting {
   readonly peer: PeerId;
   readonly name: string;
   readonly host: string;
   readonly port: number;
-  /** When it was first heard without a link. */
+  /** When the peer was first seen without a link. */
   readonly since: number;
   readonly heardAt: number;
-  readonly hindrance: Hindrance | null;
-  /** Null until it was examined. */
-  readonly examinedAt: number | null;
+  readonly diagnosis: ConnectionDiagnosis | null;
+  /** Null until the first diagnosis. */
+  readonly diagnosedAt: number | null;
 }
 
-/** An obstacle that is known without a test. */
-interface Told {
+/** An obstacle that is evident from announcements and needs no diagnosis. */
+interface ObservedObstacle {
   readonly heardAt: number;
   readonly obstacle: ConnectionObstacle;
 }
 
-/** Records which peers are heard but not connected, and why. All times are in ms on the same clock. */
-export class Obstacles {
-  private readonly unmet = new Map<PeerId, Sighting>();
+/** Tracks peers that are discovered but not connected, and why. All times are in ms on the same clock. */
+export class ObstacleTracker {
+  private readonly unconnected = new Map<PeerId, Sighting>();
   /** Other processes with this peer's identity, by host. */
-  private readonly copies = new Map<string, Told>();
-  /** By name: several meshes can be on one PC, and one mesh on many PCs. */
-  private readonly meshes = new Map<string, Told>();
+  private readonly duplicates = new Map<string, ObservedObstacle>();
+  /** Other meshes, keyed by name rather than host: a PC can run several meshes, and a mesh spans many PCs. */
+  private readonly meshes = new Map<string, ObservedObstacle>();
 
-  /** A peer of the mesh was heard, but there is no link to it. */
-  heard({ peer, name, host, addresses }: Heard, now: number): void {
-    const before = this.unmet.get(peer);
-    const port = addresses.map(socketAddress).find((socket) => socket !== null)?.port ?? 0;
-    const { since, hindrance, examinedAt } = before ?? { since: now, hindrance: null, examinedAt: null };
-    const sighting = { peer, name, host, port, since, heardAt: now, hindrance, examinedAt };
-    keepNewest(this.unmet, peer, sighting, peersKept);
+  /** Records an announcement from a mesh peer that has no link. */
+  recordPeer({ peer, name, host, addresses }: PeerAnnouncement, now: number): void {
+    const previous = this.unconnected.get(peer);
+    const port = addresses.map(toSocketAddress).find((socket) => socket !== null)?.port ?? 0;
+    const { since, diagnosis, diagnosedAt } = previous ?? { since: now, diagnosis: null, diagnosedAt: null };
+    const sighting = { peer, name, host, port, since, heardAt: now, diagnosis, diagnosedAt };
+    setBounded(this.unconnected, peer, sighting, maxPeers);
   }
 
-  /** Forgets peers that are connected now, or that must not be connected. */
-  forget(isMet: (peer: PeerId) => boolean): void {
-    for (const peer of this.unmet.keys()) if (isMet(peer)) this.unmet.delete(peer);
+  /** Removes the peers that are now connected or refused. */
+  removeResolved(isResolved: (peer: PeerId) => boolean): void {
+    for (const peer of this.unconnected.keys()) if (isResolved(peer)) this.unconnected.delete(peer);
   }
 
   /**
-   * Keeps the first host of each mesh, and never replaces one mesh by another: each change of the list would lead to a
-   * new warning.
+   * Records another mesh. Keeps each mesh's first host and evicts no mesh to make room, because every change of the
+   * list triggers a new warning.
    */
-  heardMesh(mesh: string, host: string, now: number): void {
-    const known = this.meshes.get(mesh);
-    if (known === undefined && this.meshes.size >= meshesKept) return;
-    this.meshes.set(mesh, { heardAt: now, obstacle: known?.obstacle ?? { type: 'other-mesh', mesh, host } });
+  recordOtherMesh(mesh: string, host: string, now: number): void {
+    const existing = this.meshes.get(mesh);
+    if (existing === undefined && this.meshes.size >= maxMeshes) return;
+    this.meshes.set(mesh, { heardAt: now, obstacle: existing?.obstacle ?? { type: 'other-mesh', mesh, host } });
   }
 
-  heardCopy(host: string, mustStop: boolean, now: number): void {
+  recordDuplicate(host: string, mustStop: boolean, now: number): void {
     const obstacle = { type: 'copied-identity', host, mustStop } as const;
-    keepNewest(this.copies, host, { heardAt: now, obstacle }, hostsKept);
+    setBounded(this.duplicates, host, { heardAt: now, obstacle }, maxDuplicateHosts);
   }
 
-  /**
-   * Peers that should be connected by now. The caller examines what keeps them apart, and repeats that from time to
-   * time.
-   */
-  overdue(now: number): readonly Pick<Sighting, 'peer' | 'host' | 'port'>[] {
-    for (const all of [this.unmet, this.copies, this.meshes]) {
-      for (const [key, { heardAt }] of all)
-        if (now - heardAt >= forgottenMs) (all as Map<unknown, unknown>).delete(key);
+  /** Removes expired entries, and returns the peers that should have connected by now and are due for a diagnosis. */
+  dueForDiagnosis(now: number): readonly Pick<Sighting, 'peer' | 'host' | 'port'>[] {
+    for (const entries of [this.unconnected, this.duplicates, this.meshes]) {
+      for (const [key, { heardAt }] of entries)
+        if (now - heardAt >= entryTtlMs) (entries as Map<unknown, unknown>).delete(key);
     }
-    return [...this.unmet.values()].filter(
-      ({ since, heardAt, examinedAt }) =>
-        heardAt - since >= patienceMs && (examinedAt === null || now - examinedAt >= patienceMs),
+    return [...this.unconnected.values()].filter(
+      ({ since, heardAt, diagnosedAt }) =>
+        heardAt - since >= diagnosisDelayMs && (diagnosedAt === null || now - diagnosedAt >= diagnosisDelayMs),
     );
   }
 
-  examined(peer: PeerId, found: Hindrance, now: number): void {
-    const sighting = this.unmet.get(peer);
+  recordDiagnosis(peer: PeerId, result: ConnectionDiagnosis, now: number): void {
+    const sighting = this.unconnected.get(peer);
     if (sighting === undefined) return;
-    const hindrance = found === 'slow-to-answer' && now - sighting.since < slowMs ? null : found;
-    this.unmet.set(peer, { ...sighting, hindrance, examinedAt: now });
+    const hindrance = result === 'slow-to-answer' && now - sighting.since < slowReportDelayMs ? null : result;
+    this.unconnected.set(peer, { ...sighting, diagnosis: hindrance, diagnosedAt: now });
   }
 
-  /** Other meshes matter only to a peer that may be in the wrong one. */
+  /** Returns the current obstacles. Set `withMeshes` only if this peer may be in the wrong mesh. */
   list(withMeshes: boolean): readonly ConnectionObstacle[] {
-    const told = [...this.copies.values(), ...(withMeshes ? this.meshes.values() : [])];
-    return [...told.map(({ obstacle }) => obstacle), ...[...this.unmet.values()].flatMap(obstacleOf)];
+    const observed = [...this.duplicates.values(), ...(withMeshes ? this.meshes.values() : [])];
+    return [...observed.map(({ obstacle }) => obstacle), ...[...this.unconnected.values()].flatMap(obstacleOf)];
   }
 }
 
-function obstacleOf({ hindrance, name, host, port }: Sighting): readonly ConnectionObstacle[] {
-  if (hindrance === null) return [];
+function obstacleOf({ diagnosis, name, host, port }: Sighting): readonly ConnectionObstacle[] {
+  if (diagnosis === null) return [];
   return [
-    hindrance === 'takes-no-connection' ? { type: hindrance, name, host, port } : { type: hindrance, name, host },
+    diagnosis === 'takes-no-connection' ? { type: diagnosis, name, host, port } : { type: diagnosis, name, host },
   ];
 }

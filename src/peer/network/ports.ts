@@ -1,12 +1,12 @@
 import { createServer } from 'node:net';
 
-/** The same on every PC, so that people can open it in a firewall. */
+/** The same on every PC, so that users can open it in a firewall. */
 export const defaultPort = 4001;
-/** Several peers on one PC use consecutive ports. */
-export const lastPort = defaultPort + 999;
+/** The end of the port range. Several peers on one PC use consecutive ports. */
+export const maxPort = defaultPort + 999;
 
 /** Whether a peer could listen on the port now. Much cheaper than starting a node that then fails. */
-export const isFree = (port: number): Promise<boolean> =>
+export const isPortFree = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { Network } from './network.ts';
 
-/** A network without anybody else, for a peer that works alone. */
+/** A no-op network for a peer that runs alone. */
 export const soloNetwork = (self: PeerId): Network => ({
   self,
   start: async () => {},
@@ -16,7 +16,7 @@ export const soloNetwork = (self: PeerId): Network => ({
     throw new Error('there is no other peer');
   },
   addPeer: () => {},
-  dismiss: () => {},
+  disconnect: () => {},
   changeKey: () => {},
   invite: () => {},
   obstacles: () => [],

@@ -1,49 +1,50 @@
-import type { DurableRecord, Stored } from '../core/step/stored.ts';
+import type { DurableRecord, StoredState } from '../core/step/stored.ts';
 
-/** A record whose content does not match its key. */
-export interface Unreadable {
+/** A stored record that could not be parsed or does not match its key. */
+export interface UnreadableRecord {
   readonly key: string;
   readonly why: string;
 }
 
-/** Why a store may be incomplete, so that votes may be missing. */
-export type Loss =
+/** The reason why a store may be incomplete and may have lost votes. */
+export type DataLoss =
   | { readonly type: 'missing' }
-  /** An older copy, or a truncated log. */
+  /** The store lacks this many writes: it is an older copy, or its log was truncated. */
   | { readonly type: 'behind'; readonly writes: number }
   | { readonly type: 'damaged'; readonly movedTo: string }
-  /** The write count next to the store is missing, so nobody can tell whether the store is complete. */
+  /** The write count file is missing, so completeness cannot be verified. */
   | { readonly type: 'uncounted' }
   | { readonly type: 'unreadable-votes' };
 
 export interface StoreContents {
-  readonly stored: Stored;
-  readonly unreadable: readonly Unreadable[];
-  readonly loss: Loss | null;
+  readonly stored: StoredState;
+  readonly unreadable: readonly UnreadableRecord[];
+  readonly loss: DataLoss | null;
 }
 
-/** Every implementation must pass the tests in test/contracts/store.ts. */
+/** Durable storage for a peer's records. Every implementation must pass the tests in test/contracts/store.ts. */
 export interface Store {
   /**
-   * Locks the folder for this process and reads it. Until `begin`, the next start finds the same loss.
-   * @throws StoreError `locked` if another process uses it, `unreadable`, `newer-format`.
+   * Locks the folder for this process and reads it. Until `begin` is called, a later start detects the same data loss.
+   * @throws StoreError `locked` if another process uses the folder, `unreadable` or `newer-format`.
    */
   open(): Promise<StoreContents>;
   /**
-   * Counts this start and sets aside the records with these keys, in one durable step. They are kept but never read
-   * again. Returns the start's incarnation. Must be called before any write.
+   * Increments the start count and quarantines the records with the given keys, in one durable write. Quarantined
+   * records stay on disk but are never read again. Returns the new incarnation. Must be called before any write.
    * @throws StoreError `unwritable`.
    */
-  begin(aside: readonly string[]): Promise<number>;
+  begin(quarantineKeys: readonly string[]): Promise<number>;
   /**
-   * Resolves once all records are durable (fsync). After a crash, either all of them are there or none. Parallel calls
-   * take effect in the order in which they were made.
-   * @throws StoreError `unwritable`, also for every later call, since it is unknown what the failed one left on disk.
+   * Writes the records atomically and resolves once they are durable (fsync). Concurrent calls take effect in call
+   * order.
+   * @throws StoreError `unwritable`. All later calls also fail, because the state on disk is unknown after a failed
+   * write.
    */
   write(records: readonly DurableRecord[]): Promise<void>;
-  /** Gives back the room that replaced and deleted values still take, if that is worth it. */
-  shrink(): Promise<void>;
-  /** Waits for the writes under way. */
+  /** Reclaims the disk space of replaced and deleted values, if the store is large enough to benefit. */
+  compact(): Promise<void>;
+  /** Waits for pending writes, then closes the store. */
   close(): Promise<void>;
 }
 
@@ -53,7 +54,7 @@ export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly code: StoreErrorCode;
   readonly folder: string;
-  /** The error code with which the system refuses to write, such as `ENOSPC`. */
+  /** The system error code of the failed write, such as `ENOSPC`. */
   readonly refusal: string | null;
   constructor(
     code: StoreErrorCode,

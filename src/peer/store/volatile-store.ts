@@ -1,11 +1,11 @@
-import { emptyStored } from '../core/step/stored.ts';
+import { emptyStoredState } from '../core/step/stored.ts';
 import type { Store } from './store.ts';
 
-/** For a client, which makes no promises that must survive it. */
+/** Creates a store that persists nothing. Used by clients, which cast no votes that must survive a restart. */
 export const createVolatileStore = (): Store => ({
-  open: () => Promise.resolve({ stored: emptyStored(), unreadable: [], loss: null }),
+  open: () => Promise.resolve({ stored: emptyStoredState(), unreadable: [], loss: null }),
   begin: () => Promise.resolve(1),
   write: () => Promise.resolve(),
-  shrink: () => Promise.resolve(),
+  compact: () => Promise.resolve(),
   close: () => Promise.resolve(),
 });

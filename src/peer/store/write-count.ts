@@ -1,45 +1,46 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { isMac } from '../../base/systems/macos.ts';
-import { createAtomically, readIfThere, writeAtomically } from '../home/files.ts';
+import { createAtomically, readIfExists, writeAtomically } from '../home/files.ts';
 
 /**
- * How many batches were written to a store, in a file next to its folder. If the store contains fewer, it was deleted,
- * restored from an older copy, or truncated.
+ * Tracks the number of batches written to a store, in a file next to the store folder. A store with fewer batches was
+ * deleted, restored from an older copy or truncated.
  *
- * A batch is counted after it is durable in the store, so an intact store is never behind. Only the first count after a
- * start is synced. Later ones survive the process. A power failure can lose the last of them, but never add one.
+ * A batch is counted only after it is durable, so an intact store is never behind. Only the first count after a start
+ * is fsynced. Later counts survive a process crash. A power failure can leave the count too low, but never too high.
  */
 export class WriteCount {
   readonly #path: string;
-  readonly #flushesDrive: boolean;
+  readonly #shouldFlushDrive: boolean;
   #file: FileHandle | null = null;
 
   /**
-   * On macOS, LevelDB's `fsync` leaves a batch in the cache of the drive. Node's uses `F_FULLFSYNC`, which flushes that
-   * whole cache. With `flushesDrive`, each count does so first.
+   * On macOS, LevelDB's `fsync` leaves a batch in the drive's cache. Node's `fsync` uses `F_FULLFSYNC`, which flushes
+   * the whole cache. If `shouldFlushDrive` is true, `set` flushes the cache this way before it updates the count.
    */
-  constructor(storeFolder: string, flushesDrive = isMac) {
-    this.#flushesDrive = flushesDrive;
+  constructor(storeFolder: string, shouldFlushDrive = isMac) {
+    this.#shouldFlushDrive = shouldFlushDrive;
     this.#path = `${storeFolder}.writes`;
   }
 
-  /** Null if there is no count. */
+  /** Returns null if the file is missing or corrupt. */
   async read(): Promise<number | null> {
-    // Damage means that there is no count. An error of the system does not: the next start may be able to read it.
-    const text = await readFile(this.#path, 'latin1').catch(() => readIfThere(this.#path));
+    // A corrupt file counts as missing. An I/O error is thrown instead, because the next start may be able to read the
+    // file.
+    const text = await readFile(this.#path, 'latin1').catch(() => readIfExists(this.#path));
     return text !== null && /^\d+\n$/.test(text) ? Number(text) : null;
   }
 
-  /** For a store that will be created. Does not change an existing count. */
+  /** Creates the file with a count of 0, for a new store. Leaves an existing file unchanged. */
   async create(): Promise<void> {
-    await createAtomically(this.#path, textOf(0));
+    await createAtomically(this.#path, formatCount(0));
   }
 
-  /** The count must never decrease, because the new text overwrites the old one in place. */
+  /** Updates the count. The count must never decrease, because the file is overwritten in place without truncation. */
   async set(count: number): Promise<void> {
-    if (this.#flushesDrive) await this.#file?.sync();
-    if (this.#file !== null) return void (await this.#file.write(textOf(count), 0));
-    await writeAtomically(this.#path, textOf(count));
+    if (this.#shouldFlushDrive) await this.#file?.sync();
+    if (this.#file !== null) return void (await this.#file.write(formatCount(count), 0));
+    await writeAtomically(this.#path, formatCount(count));
     this.#file = await open(this.#path, 'r+');
   }
 
@@ -49,4 +50,4 @@ export class WriteCount {
   }
 }
 
-const textOf = (count: number): string => `${count}\n`;
+const formatCount = (count: number): string => `${count}\n`;

@@ -1,56 +1,61 @@
 import type { Tree } from '../tree.ts';
 
-/** A shell command of the repository. */
+/** A shell command that installs, builds or tests a project. */
 export interface ProjectCommand {
-  /** The name that people know: `npm ci`. */
+  /** Display name, such as `npm ci`. */
   readonly name: string;
+  /** The command line that the shell runs. */
   readonly line: string;
-  /** Where it runs, relative to the clone. */
+  /** Working directory, relative to the clone. */
   readonly folder: string;
-  /** What this PC needs for it; null if unknown. */
+  /** The executable that must be installed on this PC, or null if unknown. */
   readonly program: string | null;
-  /** A shell command that succeeds if this one can do without the program. It runs outside of the clone. */
-  readonly substitute?: string;
+  /** A shell check that succeeds if the command can run without `program`. The check runs outside the clone. */
+  readonly substituteCheck?: string;
 }
 
-export interface Install extends ProjectCommand {
-  /** The folder that it fills, if that is in the project. */
+export interface InstallCommand extends ProjectCommand {
+  /** The output folder, such as `node_modules`, if it is inside the project. */
   readonly result?: string;
-  /** What people try next if it fails before any change, for example for an outdated lock file. */
+  /**
+   * Commands to try if the install already fails on the unchanged repository, for example due to an outdated lock file.
+   */
   readonly fallbacks?: readonly ProjectCommand[];
-  /** Makes what depends on the sources again, after a result of an earlier commit was restored. */
+  /** Regenerates source-dependent output after the install of an earlier commit was restored from the cache. */
   readonly refresh?: ProjectCommand;
 }
 
-export interface Suite extends ProjectCommand {
-  /** Runs first. Suites with the same build share it. */
+export interface TestSuite extends ProjectCommand {
+  /** Runs before the tests. A build shared by several suites runs once. */
   readonly build?: ProjectCommand;
-  /** A shell command that runs after the tests and succeeds if there are none. `$code` is their exit code. */
-  readonly noTests?: string;
+  /**
+   * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.
+   */
+  readonly noTestsCheck?: string;
 }
 
-/** One row of the table. Its patterns match paths within a project. */
+/** Describes how to detect, install and test one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
-  /** The name of a file that makes its folder a project. */
+  /** Matches the name of a file that marks its folder as a project, such as `package.json`. */
   readonly marker: RegExp;
-  /** The files that only its tests can judge. */
+  /** Matches the source files that only this ecosystem's tests can verify. */
   readonly sources: RegExp;
-  /** The files that the result of the install depends on. */
+  /** Matches the files that the install result depends on. */
   readonly inputs: RegExp;
-  /** Whether the top of a repository is a project although it has no marker. */
-  readonly isImplied?: (top: Tree) => boolean;
-  /** Whether a folder with a marker is a project of its own within `outer`. Default: `outer` builds and tests it. */
+  /** Whether the repository root is a project even without a marker file. */
+  readonly isImplied?: (root: Tree) => boolean;
+  /** Whether a nested folder with a marker is a separate project. By default, `outer` builds and tests it. */
   readonly isSeparate?: (inner: Tree, outer: Tree) => Promise<boolean>;
-  /** Its projects in one repository usually depend on each other, so a change to one runs the tests of all. */
-  readonly runsAll?: true;
-  readonly install: (project: Tree) => Promise<Install | null>;
-  /** `changed`: paths within the project, or null for everything. */
-  readonly suites: (project: Tree, changed: readonly string[] | null) => Promise<readonly Suite[]>;
+  /** If set, a change to one project runs the tests of all, because such projects usually depend on each other. */
+  readonly testsAllProjects?: true;
+  readonly install: (project: Tree) => Promise<InstallCommand | null>;
+  /** Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. */
+  readonly suites: (project: Tree, changedPaths: readonly string[] | null) => Promise<readonly TestSuite[]>;
 }
 
-/** A command that people know by its line, and whose first word is its program. */
-export const command = ({ folder }: Pick<Tree, 'folder'>, name: string, line = name): ProjectCommand => ({
+/** Creates a command. The first word of `name` is taken as the required executable. */
+export const createCommand = ({ folder }: Pick<Tree, 'folder'>, name: string, line = name): ProjectCommand => ({
   name,
   line,
   folder,

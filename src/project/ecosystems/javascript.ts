@@ -1,7 +1,19 @@
 import { posix } from 'node:path';
-import { command, type Ecosystem, type Install, type ProjectCommand, type Suite } from './ecosystem.ts';
-import { generatingScripts, needsBuild } from './node-build.ts';
-import { dependenciesOf, memberFolders, type Package, packageIn, touchedMembers } from './node-package.ts';
+import {
+  createCommand,
+  type Ecosystem,
+  type InstallCommand,
+  type ProjectCommand,
+  type TestSuite,
+} from './ecosystem.ts';
+import { findCodegenScripts, needsBuild } from './node-build.ts';
+import {
+  dependenciesOf,
+  findAffectedMembers,
+  findMemberFolders,
+  type NodePackage,
+  readPackage,
+} from './node-package.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -9,8 +21,8 @@ const lockFiles = {
   yarn: ['yarn.lock'],
   bun: ['bun.lock', 'bun.lockb'],
 } as const;
-type Manager = keyof typeof lockFiles;
-const managers: readonly Manager[] = ['npm', 'pnpm', 'yarn', 'bun'];
+type PackageManager = keyof typeof lockFiles;
+const managers: readonly PackageManager[] = ['npm', 'pnpm', 'yarn', 'bun'];
 
 export const javascript: Ecosystem = {
   name: 'JavaScript',
@@ -20,21 +32,26 @@ export const javascript: Ecosystem = {
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
   isSeparate: async (inner, outer) =>
-    !(await memberFolders(await packageIn(outer))).includes(posix.relative(outer.folder, inner.folder)),
-  install: async (project) => installOf(await packageIn(project)),
-  suites: async (project, changed) =>
-    suitesOf(await packageIn(project), changed?.map((path) => posix.join(project.folder, path)) ?? null),
+    !(await findMemberFolders(await readPackage(outer))).includes(posix.relative(outer.folder, inner.folder)),
+  install: async (project) => findInstallCommand(await readPackage(project)),
+  suites: async (project, changedPaths) =>
+    findSuites(await readPackage(project), changedPaths?.map((path) => posix.join(project.folder, path)) ?? null),
 };
 
-/** If somebody has used the wrong package manager, there are two lock files, and `packageManager` decides. */
-function managerOf({ tree, manifest }: Package): Manager {
-  const named = managers.find((one) => one === manifest.packageManager.split('@')[0]);
-  const locked = managers.find((one) => tree.has(...lockFiles[one]));
-  return named ?? locked ?? (tree.has('pnpm-workspace.yaml') ? 'pnpm' : 'npm');
+/**
+ * Detects the package manager. The `packageManager` field wins, because a repository may have a stray second lock file.
+ */
+function detectPackageManager({ tree, manifest }: NodePackage): PackageManager {
+  const declaredManager = managers.find((manager) => manager === manifest.packageManager.split('@')[0]);
+  const lockFileManager = managers.find((manager) => tree.has(...lockFiles[manager]));
+  return declaredManager ?? lockFileManager ?? (tree.has('pnpm-workspace.yaml') ? 'pnpm' : 'npm');
 }
 
-/** The first refuses a lock file that does not fit the manifest, as CI would. */
-async function installLines(root: Package, manager: Manager): Promise<readonly [strict: string, lenient: string]> {
+/** Returns a strict and a lenient install command. The strict command rejects an outdated lock file, as CI would. */
+async function installCommandLines(
+  root: NodePackage,
+  manager: PackageManager,
+): Promise<readonly [strict: string, lenient: string]> {
   switch (manager) {
     case 'npm':
       return ['npm ci', root.tree.has(...lockFiles.npm) ? 'npm install --no-save' : 'npm install --no-package-lock'];
@@ -54,84 +71,105 @@ async function installLines(root: Package, manager: Manager): Promise<readonly [
   }
 }
 
-async function installOf(root: Package): Promise<Install | null> {
+async function findInstallCommand(root: NodePackage): Promise<InstallCommand | null> {
   const { tree, manifest } = root;
-  const manager = managerOf(root);
-  const isLocked = tree.has(...lockFiles[manager]);
-  const hasNeeds = Object.keys(dependenciesOf(manifest)).length > 0 || (await memberFolders(root)).length > 0;
-  if (!isLocked && !hasNeeds) return null;
-  const [strict, lenient] = await installLines(root, manager);
-  const refresh = scriptsOf(root, manager, generatingScripts(manifest));
+  const manager = detectPackageManager(root);
+  const hasLockFile = tree.has(...lockFiles[manager]);
+  const hasDependencies =
+    Object.keys(dependenciesOf(manifest)).length > 0 || (await findMemberFolders(root)).length > 0;
+  if (!hasLockFile && !hasDependencies) return null;
+  const [strict, lenient] = await installCommandLines(root, manager);
+  const refresh = runScriptsCommand(root, manager, findCodegenScripts(manifest));
   // Plug'n'Play has no node_modules.
   const isPnp =
     tree.has('.yarnrc.yml') && !(await tree.contains(['.yarnrc.yml'], /^nodeLinker:\s*["']?(?:node-modules|pnpm)/m));
   return {
-    ...command(tree, isLocked ? strict : lenient),
+    ...createCommand(tree, hasLockFile ? strict : lenient),
     result: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',
-    ...(isLocked && { fallbacks: [command(tree, lenient)] }),
+    ...(hasLockFile && { fallbacks: [createCommand(tree, lenient)] }),
     ...(refresh !== null && { refresh }),
   };
 }
 
-const scriptsOf = ({ tree }: Package, manager: Manager, names: readonly string[]): ProjectCommand | null =>
-  names.length === 0 ? null : command(tree, names.map((name) => `${manager} run ${name}`).join(' && '));
+const runScriptsCommand = (
+  { tree }: NodePackage,
+  manager: PackageManager,
+  names: readonly string[],
+): ProjectCommand | null =>
+  names.length === 0 ? null : createCommand(tree, names.map((name) => `${manager} run ${name}`).join(' && '));
 
-/** `npm init` writes a script that always fails. */
-const testScriptOf = ({ manifest: { scripts } }: Package): string | undefined =>
+/** Returns the name of the test script. Skips the placeholder from `npm init`, which always fails. */
+const findTestScript = ({ manifest: { scripts } }: NodePackage): string | undefined =>
   ['test', 'test:ci', 'test:unit'].find(
     (name) => /\S/.test(scripts[name] ?? '') && !/no test specified/i.test(scripts[name] ?? ''),
   );
 
-/** A script of the root that runs the members' own. */
-const recursive =
+/** Matches a root script that runs the scripts of the workspace members. */
+const recursiveScriptPattern =
   /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b[^&;|]*\s(?:-r|--recursive|-ws|--filter|-F|(?:--)?workspaces)\b/;
 
-async function suitesOf(root: Package, changed: readonly string[] | null): Promise<readonly Suite[]> {
-  const manager = managerOf(root);
-  const members = await Promise.all((await memberFolders(root)).map((folder) => packageIn(root.tree.below(folder))));
-  const rootScript = root.manifest.scripts[testScriptOf(root) ?? ''] ?? '';
-  const touched = recursive.test(rootScript) ? [] : changed === null ? members : touchedMembers(members, changed);
-  const shared = await buildOf(root, manager, members);
-  const suites: Suite[] = [];
-  for (const one of [root, ...touched]) {
-    const script = testScriptOf(one);
+async function findSuites(root: NodePackage, changedPaths: readonly string[] | null): Promise<readonly TestSuite[]> {
+  const manager = detectPackageManager(root);
+  const members = await Promise.all(
+    (await findMemberFolders(root)).map((folder) => readPackage(root.tree.subtree(folder))),
+  );
+  const rootScript = root.manifest.scripts[findTestScript(root) ?? ''] ?? '';
+  const affectedMembers = recursiveScriptPattern.test(rootScript)
+    ? []
+    : changedPaths === null
+      ? members
+      : findAffectedMembers(members, changedPaths);
+  const sharedBuild = await findBuildCommand(root, manager, members);
+  const suites: TestSuite[] = [];
+  for (const pkg of [root, ...affectedMembers]) {
+    const script = findTestScript(pkg);
     if (script === undefined) continue;
-    const run = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
-    const build = shared ?? (one === root ? null : await buildOf(one, manager, []));
-    const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(one.manifest.scripts[script] ?? '');
+    const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
+    const build = sharedBuild ?? (pkg === root ? null : await findBuildCommand(pkg, manager, []));
+    const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
     suites.push({
-      ...command(one.tree, run),
+      ...createCommand(pkg.tree, testCommand),
       ...(build !== null && { build }),
-      ...(failsWithoutTests && { noTests: noTestsFor(run) }),
+      ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(testCommand) }),
     });
   }
   return suites;
 }
 
-/** Builds all members, in the order of their dependencies. npm keeps the order of `workspaces`. */
-const buildAll: Readonly<Record<Manager, string>> = {
+/** Commands that build all workspace members in dependency order. npm uses the order of `workspaces`. */
+const buildAllCommands: Readonly<Record<PackageManager, string>> = {
   npm: 'npm run build --workspaces --if-present',
   pnpm: 'pnpm --recursive run build',
   yarn: 'npm run build --workspaces --if-present',
   bun: "bun run --filter '*' build",
 };
 
-async function buildOf(one: Package, manager: Manager, members: readonly Package[]): Promise<ProjectCommand | null> {
-  const hasScript = ({ manifest }: Package): boolean => manifest.scripts.build !== undefined;
-  const isNeeded = [one, ...members].some(hasScript) && (await needsBuild(one, members));
-  if (isNeeded && !hasScript(one)) return command(one.tree, buildAll[manager]);
-  return scriptsOf(one, manager, [...generatingScripts(one.manifest), ...(isNeeded ? ['build'] : [])]);
+async function findBuildCommand(
+  pkg: NodePackage,
+  manager: PackageManager,
+  members: readonly NodePackage[],
+): Promise<ProjectCommand | null> {
+  const hasScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
+  const isNeeded = [pkg, ...members].some(hasScript) && (await needsBuild(pkg, members));
+  if (isNeeded && !hasScript(pkg)) return createCommand(pkg.tree, buildAllCommands[manager]);
+  return runScriptsCommand(pkg, manager, [...findCodegenScripts(pkg.manifest), ...(isNeeded ? ['build'] : [])]);
 }
 
-/** By default, jest and vitest run the files with these names. */
-const testFiles = ['-name "*.test.*"', '-name "*.spec.*"', '-name "test.*"', '-name "spec.*"', '-path "*/__tests__/*"'];
+/** `find` expressions for the default test file names of jest and vitest. */
+const testFileExpressions = [
+  '-name "*.test.*"',
+  '-name "*.spec.*"',
+  '-name "test.*"',
+  '-name "spec.*"',
+  '-path "*/__tests__/*"',
+];
 
 /**
- * jest and vitest end with the same code for a failing test and for no tests. A second run tells the difference. It is
- * skipped if there are files with the usual names, because it could take as long as the first.
+ * Builds the shell check for "no tests". jest and vitest use the same exit code for a failing test and for no tests, so
+ * the check reruns them with `--passWithNoTests`. It skips the rerun, which could be slow, if test files exist.
  */
-function noTestsFor(run: string): string {
-  const find = `find . -name node_modules -prune -o -type f '(' ${testFiles.join(' -o ')} ')' -print`;
-  const again = `${run}${run.startsWith('npm') ? ' --' : ''} --passWithNoTests`;
-  return `[ $code = 1 ] && ! ${find} | grep -q . && ${again}`;
+function createNoTestsCheck(testCommand: string): string {
+  const find = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;
+  const rerun = `${testCommand}${testCommand.startsWith('npm') ? ' --' : ''} --passWithNoTests`;
+  return `[ $code = 1 ] && ! ${find} | grep -q . && ${rerun}`;
 }

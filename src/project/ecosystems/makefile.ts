@@ -1,14 +1,16 @@
 import type { Tree } from '../tree.ts';
-import { command, type ProjectCommand } from './ecosystem.ts';
+import { createCommand, type ProjectCommand } from './ecosystem.ts';
 
-const names = ['GNUmakefile', 'makefile', 'Makefile'];
+const makefileNames = ['GNUmakefile', 'makefile', 'Makefile'];
 
-/** A rule may name several targets. `test := x` sets a variable. */
+/**
+ * Whether the Makefile defines the target. Handles rules with several targets and ignores assignments like `test := x`.
+ */
 const hasTarget = (project: Tree, target: string): Promise<boolean> =>
-  project.contains(names, new RegExp(`^(?:[\\w-]+ +)*${target}(?: +[\\w-]+)*[ \\t]*::?(?![:=])`, 'm'));
+  project.contains(makefileNames, new RegExp(`^(?:[\\w-]+ +)*${target}(?: +[\\w-]+)*[ \\t]*::?(?![:=])`, 'm'));
 
-/** `make test`, or `make check` as GNU projects call it. Null if there is neither. */
-export async function makeTest(project: Tree): Promise<ProjectCommand | null> {
-  if (await hasTarget(project, 'test')) return command(project, 'make test');
-  return (await hasTarget(project, 'check')) ? command(project, 'make check') : null;
+/** Returns `make test`, or the GNU-style `make check`, or null if neither target exists. */
+export async function findMakeTestCommand(project: Tree): Promise<ProjectCommand | null> {
+  if (await hasTarget(project, 'test')) return createCommand(project, 'make test');
+  return (await hasTarget(project, 'check')) ? createCommand(project, 'make check') : null;
 }

@@ -1,37 +1,45 @@
 import { z } from 'zod';
 import type { Tree } from '../tree.ts';
-import { type Manifest, type Package, yamlIn } from './node-package.ts';
+import { type NodePackage, type PackageJson, tryParseYaml } from './node-package.ts';
 
-const builds = /\b(?:build|compile|generate|tsc|tshy|tsup|tsdown|rollup|babel|unbuild)\b/;
+const buildStepPattern = /\b(?:build|compile|generate|tsc|tshy|tsup|tsdown|rollup|babel|unbuild)\b/;
 const outputFolder = '(?:dist|build|lib|out|cjs|esm)';
 
-/** The scripts that run at the install and make something from the sources. A change makes their results stale. */
-export const generatingScripts = ({ scripts }: Manifest): readonly string[] =>
-  ['postinstall', 'prepare'].filter((name) => builds.test(scripts[name] ?? ''));
+/** Returns the install lifecycle scripts that generate output from the sources. A change makes that output stale. */
+export const findCodegenScripts = ({ scripts }: PackageJson): readonly string[] =>
+  ['postinstall', 'prepare'].filter((name) => buildStepPattern.test(scripts[name] ?? ''));
 
 /**
- * Whether the tests need the `build` script to run first. Many projects have one that their tests do not need, and that
- * takes minutes or wants a network.
+ * Whether the `build` script must run before the tests. Many projects have a build that the tests do not need and that
+ * takes minutes or requires network access.
  */
-export async function needsBuild(one: Package, members: readonly Package[] = []): Promise<boolean> {
-  const { scripts } = one.manifest;
-  const runsAnyway = [scripts.pretest, scripts.test, ...generatingScripts(one.manifest).map((name) => scripts[name])];
-  if (runsAnyway.some((script) => /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(script ?? '')))
+export async function needsBuild(pkg: NodePackage, members: readonly NodePackage[] = []): Promise<boolean> {
+  const { scripts } = pkg.manifest;
+  const implicitScripts = [
+    scripts.pretest,
+    scripts.test,
+    ...findCodegenScripts(pkg.manifest).map((name) => scripts[name]),
+  ];
+  if (
+    implicitScripts.some((script) => /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(script ?? ''))
+  )
     return false;
   return (
-    members.some(isImportedAsBuilt(members)) || (await ciBuildsFirst(one.tree.top)) || (await testsReadOutput(one))
+    members.some(isBuiltDependencyOf(members)) ||
+    (await ciBuildsBeforeTests(pkg.tree.root)) ||
+    (await testsUseBuildOutput(pkg))
   );
 }
 
-/** Whether the package's entry points are not in the repository. */
-function hasBuiltEntry({ tree, manifest: { main, exports } }: Package): boolean {
+/** Whether the package's entry points are build output that is not committed. */
+function hasBuiltEntry({ tree, manifest: { main, exports } }: NodePackage): boolean {
   const entries = JSON.stringify([main, exports]).match(new RegExp(`(?<="(?:\\./)?)${outputFolder}/`, 'g')) ?? [];
   return entries.some((folder) => tree.matching(new RegExp(`^${folder}`)).length === 0);
 }
 
-const isImportedAsBuilt =
-  (members: readonly Package[]) =>
-  (member: Package): boolean =>
+const isBuiltDependencyOf =
+  (members: readonly NodePackage[]) =>
+  (member: NodePackage): boolean =>
     hasBuiltEntry(member) &&
     members.some(
       ({ manifest }) =>
@@ -42,25 +50,30 @@ const workflowSchema = z.object({
   jobs: z.record(z.string(), z.object({ steps: z.array(z.object({ run: z.string().catch('') })).catch([]) })),
 });
 const script = (name: string): string => `\\b(?:npm|pnpm|yarn|bun|turbo)(?: run)? ${name}`;
-const buildThenTest = new RegExp(`${script('build')}(?![\\w:-])[^]*${script('test')}`);
+const buildThenTestPattern = new RegExp(`${script('build')}(?![\\w:-])[^]*${script('test')}`);
 
-async function ciBuildsFirst(top: Tree): Promise<boolean> {
-  for (const path of top.matching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
-    const jobs = Object.values(workflowSchema.safeParse(yamlIn(await top.read(path))).data?.jobs ?? {});
-    if (jobs.some(({ steps }) => buildThenTest.test(steps.map(({ run }) => run).join('\n')))) return true;
+async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
+  for (const path of root.matching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
+    const jobs = Object.values(workflowSchema.safeParse(tryParseYaml(await root.read(path))).data?.jobs ?? {});
+    if (jobs.some(({ steps }) => buildThenTestPattern.test(steps.map(({ run }) => run).join('\n')))) return true;
   }
   return false;
 }
 
-/** Whether the test script names a built folder, or the tests import one, or the package itself as it is built. */
-async function testsReadOutput(one: Package): Promise<boolean> {
-  const { tree, manifest } = one;
-  const built = ['dist', 'build', 'lib', 'out'].filter(
+/**
+ * Whether the tests use build output: the test script names an output folder, or a test imports such a folder or the
+ * built package.
+ */
+async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
+  const { tree, manifest } = pkg;
+  const outputFolders = ['dist', 'build', 'lib', 'out'].filter(
     (name) => name === 'dist' || tree.matching(new RegExp(`^${name}/`)).length === 0,
   );
-  const folders = `(?:${built.join('|')})`;
-  if (new RegExp(`(?:^|[\\s'"])(?:\\./)?${folders}/`).test(manifest.scripts.test ?? '')) return true;
-  const itself = hasBuiltEntry(one) ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]` : '';
-  const imports = new RegExp(`(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folders}['"/]${itself})`);
-  return tree.contains(tree.matching(/(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/), imports);
+  const folderPattern = `(?:${outputFolders.join('|')})`;
+  if (new RegExp(`(?:^|[\\s'"])(?:\\./)?${folderPattern}/`).test(manifest.scripts.test ?? '')) return true;
+  const selfImportPattern = hasBuiltEntry(pkg) ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]` : '';
+  const importPattern = new RegExp(
+    `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
+  );
+  return tree.contains(tree.matching(/(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/), importPattern);
 }

@@ -1,39 +1,39 @@
 import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
-import { folderOf, isBelow, type Tree } from '../tree.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { folderOf, isInFolder, type Tree } from '../tree.ts';
 
-const names = z.record(z.string(), z.unknown()).catch({});
-const patterns = z.array(z.string());
-const withPackages = z.object({ packages: patterns }).transform(({ packages }) => packages);
+const dependencyMapSchema = z.record(z.string(), z.unknown()).catch({});
+const globsSchema = z.array(z.string());
+const packagesFieldSchema = z.object({ packages: globsSchema }).transform(({ packages }) => packages);
 
-/** A field of the wrong type counts as absent. The package manager reports it. */
+/** Lenient schema of `package.json`. A field of the wrong type counts as absent; the package manager reports it. */
 const manifestSchema = z.object({
   name: z.string().catch(''),
   scripts: z.record(z.string(), z.string().catch('')).catch({}),
-  dependencies: names,
-  devDependencies: names,
-  peerDependencies: names,
+  dependencies: dependencyMapSchema,
+  devDependencies: dependencyMapSchema,
+  peerDependencies: dependencyMapSchema,
   /** Such as `pnpm@10.4.1`. */
   packageManager: z.string().catch(''),
-  workspaces: z.union([patterns, withPackages]).catch([]),
+  workspaces: z.union([globsSchema, packagesFieldSchema]).catch([]),
   main: z.string().catch(''),
   exports: z.unknown().optional(),
 });
 
-export type Manifest = z.infer<typeof manifestSchema>;
+export type PackageJson = z.infer<typeof manifestSchema>;
 
-export interface Package {
+export interface NodePackage {
   readonly tree: Tree;
-  readonly manifest: Manifest;
+  readonly manifest: PackageJson;
 }
 
-export const packageIn = async (tree: Tree): Promise<Package> => ({
+export const readPackage = async (tree: Tree): Promise<NodePackage> => ({
   tree,
-  manifest: parseAs(manifestSchema, await tree.read('package.json')) ?? manifestSchema.parse({}),
+  manifest: parseJsonAs(manifestSchema, await tree.read('package.json')) ?? manifestSchema.parse({}),
 });
 
-export function yamlIn(text: string): unknown {
+export function tryParseYaml(text: string): unknown {
   try {
     return parseYaml(text, { logLevel: 'silent' });
   } catch {
@@ -41,20 +41,22 @@ export function yamlIn(text: string): unknown {
   }
 }
 
-/** The folders of a workspace's members, relative to it. */
-export async function memberFolders({ tree, manifest }: Package): Promise<readonly string[]> {
-  const ofPnpm = withPackages.safeParse(yamlIn(await tree.read('pnpm-workspace.yaml'))).data ?? [];
-  const all = [...manifest.workspaces, ...ofPnpm];
-  const included = all.filter((glob) => !glob.startsWith('!')).map(matcherOf);
-  const excluded = all.filter((glob) => glob.startsWith('!')).map((glob) => matcherOf(glob.slice(1)));
+/** Returns the folders of the workspace members, relative to the workspace root. */
+export async function findMemberFolders({ tree, manifest }: NodePackage): Promise<readonly string[]> {
+  const pnpmGlobs = packagesFieldSchema.safeParse(tryParseYaml(await tree.read('pnpm-workspace.yaml'))).data ?? [];
+  const globs = [...manifest.workspaces, ...pnpmGlobs];
+  const included = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
+  const excluded = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
   return tree
     .matching(/\/package\.json$/)
     .map(folderOf)
-    .filter((folder) => included.some((one) => one.test(folder)) && !excluded.some((one) => one.test(folder)));
+    .filter(
+      (folder) => included.some((pattern) => pattern.test(folder)) && !excluded.some((pattern) => pattern.test(folder)),
+    );
 }
 
-function matcherOf(glob: string): RegExp {
-  // More wildcards than any workspace has would make the pattern backtrack for minutes.
+function globToRegExp(glob: string): RegExp {
+  // Limit the number of wildcards to prevent catastrophic backtracking. No real workspace has more.
   const parts = glob.replaceAll(/^\.\/|\/$/g, '').split(/(\*+)/, 9);
   const source = parts.map((part) =>
     part === '*' ? '[^/]*' : part.startsWith('**') ? '.*' : part.replaceAll(/\W/g, '\\$&'),
@@ -62,19 +64,22 @@ function matcherOf(glob: string): RegExp {
   return new RegExp(`^${source.join('')}$`);
 }
 
-/** The members with changed files, and all that depend on them. A change outside of the members touches all. */
-export function touchedMembers(members: readonly Package[], changed: readonly string[]): readonly Package[] {
-  const owners = changed.map((path) => members.filter(({ tree }) => isBelow(path, tree.folder)));
-  if (owners.some((some) => some.length === 0)) return members;
-  const touched = new Set(owners.flat());
-  // A set's iterator also visits what is added meanwhile.
-  for (const { manifest } of touched) {
-    for (const member of members) if (manifest.name in dependenciesOf(member.manifest)) touched.add(member);
+/** Returns the members with changed files and their transitive dependents. A change outside all members affects all. */
+export function findAffectedMembers(
+  members: readonly NodePackage[],
+  changedPaths: readonly string[],
+): readonly NodePackage[] {
+  const owners = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
+  if (owners.some((pathOwners) => pathOwners.length === 0)) return members;
+  const affected = new Set(owners.flat());
+  // A Set iterator also visits elements added during the loop, so this finds transitive dependents.
+  for (const { manifest } of affected) {
+    for (const member of members) if (manifest.name in dependenciesOf(member.manifest)) affected.add(member);
   }
-  return members.filter((member) => touched.has(member));
+  return members.filter((member) => affected.has(member));
 }
 
-export const dependenciesOf = ({ dependencies, devDependencies, peerDependencies }: Manifest) => ({
+export const dependenciesOf = ({ dependencies, devDependencies, peerDependencies }: PackageJson) => ({
   ...dependencies,
   ...devDependencies,
   ...peerDependencies,

@@ -1,11 +1,17 @@
 import { z } from 'zod';
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
-import { command, type Ecosystem, type Install, type ProjectCommand, type Suite } from './ecosystem.ts';
-import { makeTest } from './makefile.ts';
+import {
+  createCommand,
+  type Ecosystem,
+  type InstallCommand,
+  type ProjectCommand,
+  type TestSuite,
+} from './ecosystem.ts';
+import { findMakeTestCommand } from './makefile.ts';
 
-const testFile = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
-const requirementsFile =
+const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
+const requirementsFilePattern =
   /^(?:[\w.-]*requirements[\w.-]*|requirements\/(?:base|tests?|testing|dev)|tests?\/requirements)\.txt$/;
 const manifests = ['pyproject.toml', 'setup.py', 'setup.cfg'];
 
@@ -16,13 +22,13 @@ export const python: Ecosystem = {
   // The install also compiles extensions.
   inputs:
     /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
-  isImplied: (top) => top.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
+  isImplied: (root) => root.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparate: async (inner) => inner.has('pyproject.toml', 'setup.py'),
-  install: installOf,
-  suites: async (project) => [await suiteOf(project)].filter((suite) => suite !== null),
+  install: findInstallCommand,
+  suites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
 };
 
-/** PEP 735. */
+/** A dependency group as defined in PEP 735. */
 const groupSchema = z.array(z.union([z.string(), z.object({ 'include-group': z.string() })]));
 const pyprojectSchema = z.object({
   project: z.object({ 'optional-dependencies': z.record(z.string(), z.unknown()).catch({}) }).optional(),
@@ -31,17 +37,17 @@ const pyprojectSchema = z.object({
 });
 type Pyproject = z.infer<typeof pyprojectSchema>;
 
-const pyprojectIn = async (project: Tree): Promise<Pyproject> =>
+const readPyproject = async (project: Tree): Promise<Pyproject> =>
   pyprojectSchema.safeParse(await project.readToml('pyproject.toml')).data ?? pyprojectSchema.parse({});
 
-/** The groups or extras for tests. Without one, the tests' needs are among those for development. */
-function forTests(names: readonly string[]): readonly string[] {
-  const own = names.filter((name) => /^test(?:s|ing)?$/.test(name));
-  return own.length > 0 ? own : names.filter((name) => name === 'dev');
+/** Selects the dependency groups or extras for tests. Falls back to `dev` if there is no test group. */
+function selectTestGroups(names: readonly string[]): readonly string[] {
+  const testGroups = names.filter((name) => /^test(?:s|ing)?$/.test(name));
+  return testGroups.length > 0 ? testGroups : names.filter((name) => name === 'dev');
 }
 
-function requirementsOf(groups: Pyproject['dependency-groups']): readonly string[] {
-  const names = new Set(forTests(Object.keys(groups)));
+function collectTestRequirements(groups: Pyproject['dependency-groups']): readonly string[] {
+  const names = new Set(selectTestGroups(Object.keys(groups)));
   const requirements: string[] = [];
   for (const name of names) {
     for (const entry of groups[name] ?? []) {
@@ -52,129 +58,143 @@ function requirementsOf(groups: Pyproject['dependency-groups']): readonly string
   return requirements;
 }
 
-async function extrasOf(project: Tree, pyproject: Pyproject): Promise<readonly string[]> {
-  // setup.py is a program, so its extras can only be guessed. Installers ignore an unknown one.
-  const older =
+async function findTestExtras(project: Tree, pyproject: Pyproject): Promise<readonly string[]> {
+  // setup.py is code, so its extras can only be guessed. A wrong guess is harmless: installers ignore unknown extras.
+  const legacyExtrasText =
     `${await project.read('setup.cfg')}\n${await project.read('setup.py')}`.split('extras_require')[1] ?? '';
-  const guessed = older.match(/\b(?:test|tests|testing|dev)(?=['"]?\s*[=:])/g) ?? [];
-  return forTests([...new Set([...Object.keys(pyproject.project?.['optional-dependencies'] ?? {}), ...guessed])]);
+  const guessedExtras = legacyExtrasText.match(/\b(?:test|tests|testing|dev)(?=['"]?\s*[=:])/g) ?? [];
+  return selectTestGroups([
+    ...new Set([...Object.keys(pyproject.project?.['optional-dependencies'] ?? {}), ...guessedExtras]),
+  ]);
 }
 
-/** The members of a workspace share the lock file at its top. */
+/** The members of a uv workspace share the lock file in the repository root. */
 const usesUv = (project: Tree): boolean =>
-  project.has('uv.lock') || (project.has('pyproject.toml') && project.top.has('uv.lock'));
+  project.has('uv.lock') || (project.has('pyproject.toml') && project.root.has('uv.lock'));
 
-/** Debian's Python comes without `ensurepip`. */
-const canInstall = 'command -v uv || python3 -I -c "import ensurepip, venv"';
+/** Shell check for whether a virtual environment can be created. Debian's Python ships without `ensurepip`. */
+const canCreateVenvCheck = 'command -v uv || python3 -I -c "import ensurepip, venv"';
 
-async function installOf(project: Tree): Promise<Install | null> {
-  const pyproject = await pyprojectIn(project);
-  const extras = await extrasOf(project, pyproject);
+async function findInstallCommand(project: Tree): Promise<InstallCommand | null> {
+  const pyproject = await readPyproject(project);
+  const extras = await findTestExtras(project, pyproject);
   if (usesUv(project)) {
-    const groups = forTests(Object.keys(pyproject['dependency-groups']));
+    const groups = selectTestGroups(Object.keys(pyproject['dependency-groups']));
     const options = [...extras.map((name) => ` --extra ${name}`), ...groups.map((name) => ` --group ${name}`)].join('');
     return {
-      ...command(project, 'uv sync', `uv sync --locked${options}`),
-      fallbacks: [command(project, 'uv sync --frozen', `uv sync --frozen${options}`)],
+      ...createCommand(project, 'uv sync', `uv sync --locked${options}`),
+      fallbacks: [createCommand(project, 'uv sync --frozen', `uv sync --frozen${options}`)],
     };
   }
   if (project.has('poetry.lock')) {
     const line = 'POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras';
-    return { ...command(project, 'poetry install', line), result: '.venv' };
+    return { ...createCommand(project, 'poetry install', line), result: '.venv' };
   }
-  // The person has started the peer in an environment of their own, which probably has what the project needs.
+  // The user started the peer in a virtual or conda environment, which probably already has the dependencies.
   if (process.env.VIRTUAL_ENV !== undefined || process.env.CONDA_PREFIX !== undefined) return null;
   const isPackage =
     project.has('setup.py') || pyproject.project !== undefined || pyproject['build-system'] !== undefined;
-  const needsPytest = (await suiteOf(project))?.name === 'pytest';
-  const lists = project.matching(requirementsFile).filter((path) => !/\bdocs?\b/.test(path));
-  const wanted = [
-    ...lists.map((path) => `-r ${path}`),
-    ...requirementsOf(pyproject['dependency-groups']).map(quoted),
+  const needsPytest = (await findSuite(project))?.name === 'pytest';
+  const requirementsFiles = project.matching(requirementsFilePattern).filter((path) => !/\bdocs?\b/.test(path));
+  const dependencyArgs = [
+    ...requirementsFiles.map((path) => `-r ${path}`),
+    ...collectTestRequirements(pyproject['dependency-groups']).map(shellQuote),
     ...(needsPytest ? ['pytest'] : []),
   ];
-  const itself = isPackage ? [`-e ${extras.length === 0 ? '.' : quoted(`.[${extras.join(',')}]`)}`] : [];
-  return wanted.length + itself.length === 0 ? null : pipInstall(project, wanted, itself, needsPytest);
+  const projectArgs = isPackage ? [`-e ${extras.length === 0 ? '.' : shellQuote(`.[${extras.join(',')}]`)}`] : [];
+  return dependencyArgs.length + projectArgs.length === 0
+    ? null
+    : createPipInstall(project, dependencyArgs, projectArgs, needsPytest);
 }
 
-function pipInstall(
+function createPipInstall(
   project: Tree,
-  wanted: readonly string[],
-  itself: readonly string[],
+  dependencyArgs: readonly string[],
+  projectArgs: readonly string[],
   needsPytest: boolean,
-): Install {
-  // A half-filled environment would hide this PC's own packages. One that is committed belongs to the repository.
+): InstallCommand {
+  // Remove .venv on failure: a partial environment would hide the system packages. Leave a committed .venv alone.
   const cleanUp = project.matching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
-  const pip = (name: string, all: readonly string[]): ProjectCommand => {
-    const byUv = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${all.join(' ')};`;
-    const byPip = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${all.join(' ')};`;
-    return command(
+  const pip = (name: string, args: readonly string[]): ProjectCommand => {
+    const uvScript = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${args.join(' ')};`;
+    const pipScript = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${args.join(' ')};`;
+    return createCommand(
       project,
       name,
-      `if command -v uv > /dev/null; then ${byUv} else ${byPip} fi || { ${cleanUp}exit 1; }`,
+      `if command -v uv > /dev/null; then ${uvScript} else ${pipScript} fi || { ${cleanUp}exit 1; }`,
     );
   };
   // Many applications have a pyproject.toml and cannot be installed as a package.
-  const withoutItself =
-    wanted.length > 0 && itself.length > 0 ? [pip('pip install, without the project itself', wanted)] : [];
-  const installed = command(
+  const dependenciesOnly =
+    dependencyArgs.length > 0 && projectArgs.length > 0
+      ? [pip('pip install, without the project itself', dependencyArgs)]
+      : [];
+  const systemPackagesCheck = createCommand(
     project,
     "this PC's own Python packages",
     needsPytest ? 'pytest --version' : 'python3 --version',
   );
   return {
-    ...pip('pip install', [...wanted, ...itself]),
+    ...pip('pip install', [...dependencyArgs, ...projectArgs]),
     program: 'uv',
-    substitute: canInstall,
+    substituteCheck: canCreateVenvCheck,
     result: '.venv',
-    fallbacks: [...withoutItself, installed],
+    fallbacks: [...dependenciesOnly, systemPackagesCheck],
   };
 }
 
 async function usesPytest(project: Tree, tests: readonly string[]): Promise<boolean> {
-  const settings = [...manifests, 'tox.ini', ...project.matching(requirementsFile)];
+  const configFiles = [...manifests, 'tox.ini', ...project.matching(requirementsFilePattern)];
   return (
     project.has('pytest.ini') ||
     project.matching(/(?:^|\/)conftest\.py$/).length > 0 ||
-    (await project.contains(settings, /\bpytest\b/)) ||
+    (await project.contains(configFiles, /\bpytest\b/)) ||
     (await project.contains(tests, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
   );
 }
 
-/** Makefiles expect a virtual environment, which has `python`. Without one, Debian and macOS have only `python3`. */
-const withPython =
+/**
+ * Shell snippet that provides `python`. Makefiles expect it, but outside a virtual environment Debian and macOS have
+ * only `python3`.
+ */
+const pythonShim =
   'command -v python > /dev/null || { bin=$(mktemp -d); ln -s "$(command -v python3)" "$bin/python"; PATH="$bin:$PATH"; }';
 
-/** The project's own runner, if pytest is not. */
-async function ownRunner(project: Tree, tests: readonly string[]): Promise<ProjectCommand | null> {
+/** Finds the test command of a project that does not use pytest. */
+async function findCustomRunner(project: Tree, tests: readonly string[]): Promise<ProjectCommand | null> {
   const [script] = project.matching(/^(?:tests\/)?runtests\.py$/);
-  if (script !== undefined) return command(project, `python3 ${script}`);
-  if (project.has('manage.py')) return command(project, 'python3 manage.py test');
-  const byMake = await makeTest(project);
-  if (byMake?.name === 'make test') return usesUv(project) ? byMake : { ...byMake, line: `${withPython}; make test` };
+  if (script !== undefined) return createCommand(project, `python3 ${script}`);
+  if (project.has('manage.py')) return createCommand(project, 'python3 manage.py test');
+  const makeCommand = await findMakeTestCommand(project);
+  if (makeCommand?.name === 'make test')
+    return usesUv(project) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
   if (!(await project.contains(tests, /\bunittest\b/))) return null;
-  // Discovery enters only packages.
+  // unittest discovery descends only into packages, so a test folder without __init__.py must be named explicitly.
   const folder = ['tests', 'test'].find(
     (name) => tests.some((path) => path.startsWith(`${name}/`)) && !project.has(`${name}/__init__.py`),
   );
-  return command(project, `python3 -m unittest${folder === undefined ? '' : ` discover -s ${folder}`}`);
+  return createCommand(project, `python3 -m unittest${folder === undefined ? '' : ` discover -s ${folder}`}`);
 }
 
-async function suiteOf(project: Tree): Promise<Suite | null> {
-  const tests = project.matching(testFile);
+async function findSuite(project: Tree): Promise<TestSuite | null> {
+  const tests = project.matching(testFilePattern);
   const isPytest = await usesPytest(project, tests);
   if (tests.length === 0 && !project.has('pytest.ini') && !(await project.contains(manifests, /^\[tool[.:]pytest/m)))
     return null;
-  const own = isPytest ? null : await ownRunner(project, tests);
-  const run = own ?? { ...command(project, 'pytest'), substitute: canInstall };
-  // Both pytest and, since Python 3.12, unittest end with this code if they find no tests.
+  const customRunner = isPytest ? null : await findCustomRunner(project, tests);
+  const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
+  // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
   const noTests = '[ $code = 5 ]';
   if (usesUv(project))
     return {
-      ...command(project, `uv run ${run.name}`, `uv run --no-sync ${own === null ? '--with pytest ' : ''}${run.line}`),
-      noTests,
+      ...createCommand(
+        project,
+        `uv run ${runner.name}`,
+        `uv run --no-sync ${customRunner === null ? '--with pytest ' : ''}${runner.line}`,
+      ),
+      noTestsCheck: noTests,
     };
-  // If the package is not installed from this clone, the tests must not import another copy of it.
+  // Put the clone first on PYTHONPATH, so the tests do not import another installed copy of the package.
   const path = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
-  return { ...run, line: `export PYTHONPATH="${path}"; ${run.line}`, noTests };
+  return { ...runner, line: `export PYTHONPATH="${path}"; ${runner.line}`, noTestsCheck: noTests };
 }

@@ -1,18 +1,18 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { quoted } from '../../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
-import { command, type Ecosystem, type ProjectCommand } from './ecosystem.ts';
+import { createCommand, type Ecosystem, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
-import { makeTest } from './makefile.ts';
+import { findMakeTestCommand } from './makefile.ts';
 import { python } from './python.ts';
 
-const never = /(?!)/;
-const always = async (): Promise<boolean> => true;
-const nothing = async (): Promise<null> => null;
+const matchNothing = /(?!)/;
+const alwaysSeparate = async (): Promise<boolean> => true;
+const noInstall = async (): Promise<null> => null;
 
 const cargoSchema = z.object({ workspace: z.object({ exclude: z.array(z.string()).catch([]) }) });
-const workspaceIn = async (project: Tree) =>
+const readCargoWorkspace = async (project: Tree) =>
   cargoSchema.safeParse(await project.readToml('Cargo.toml')).data?.workspace;
 
 const rust: Ecosystem = {
@@ -21,17 +21,18 @@ const rust: Ecosystem = {
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,
   isSeparate: async (inner, outer) => {
-    const workspace = await workspaceIn(outer);
+    const workspace = await readCargoWorkspace(outer);
     const folder = `${posix.relative(outer.folder, inner.folder)}/`;
-    const isExcluded = workspace?.exclude.some((one) => folder.startsWith(posix.join(one, '/'))) ?? true;
-    return isExcluded || (await workspaceIn(inner)) !== undefined;
+    const isExcluded = workspace?.exclude.some((excluded) => folder.startsWith(posix.join(excluded, '/'))) ?? true;
+    return isExcluded || (await readCargoWorkspace(inner)) !== undefined;
   },
-  // Compiling the dependencies is most of the work, and the next task gets the result.
-  install: async (project) => ({ ...command(project, 'cargo test --workspace --no-run'), result: 'target' }),
+  // Compile during the install: building the dependencies is most of the work, and the result is cached for the next
+  // task.
+  install: async (project) => ({ ...createCommand(project, 'cargo test --workspace --no-run'), result: 'target' }),
   suites: async (project) => [
     {
-      ...command(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
-      noTests:
+      ...createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
+      noTestsCheck:
         '[ $code = 0 ] && ! cargo test --workspace -q -- --list --format terse 2>/dev/null | grep ": test$" > /dev/null',
     },
   ],
@@ -42,25 +43,25 @@ const go: Ecosystem = {
   marker: /^go\.mod$/,
   sources: /\.go$/,
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
-  isSeparate: always,
-  runsAll: true,
-  // This fills the build cache too. Code that does not compile is for the tests to report.
+  isSeparate: alwaysSeparate,
+  testsAllProjects: true,
+  // `go vet` warms the build cache. Its errors are ignored, because the tests report compile errors.
   install: async (project) =>
-    command(project, 'go mod download', 'go mod download && { go vet ./... > /dev/null 2>&1 || true; }'),
-  // Without test files, it still compiles the code.
+    createCommand(project, 'go mod download', 'go mod download && { go vet ./... > /dev/null 2>&1 || true; }'),
+  // Run `go test` even without test files, because it still compiles the code.
   suites: async (project) => [
     {
-      ...command(project, 'go test ./...'),
-      ...(project.matching(/_test\.go$/).length === 0 && { noTests: '[ $code = 0 ]' }),
+      ...createCommand(project, 'go test ./...'),
+      ...(project.matching(/_test\.go$/).length === 0 && { noTestsCheck: '[ $code = 0 ]' }),
     },
   ],
 };
 
-/** Prefers the project's wrapper script, which brings the right version of the tool. */
-const onJvm = (project: Tree, tool: string, wrapper: string, goal: string, options: string): ProjectCommand =>
+/** Creates a Maven or Gradle command. Prefers the project's wrapper script, which pins the tool version. */
+const jvmCommand = (project: Tree, tool: string, wrapper: string, goal: string, options: string): ProjectCommand =>
   project.has(wrapper)
-    ? { ...command(project, `./${wrapper} ${goal}`, `sh ./${wrapper} ${options} ${goal}`), program: 'java' }
-    : command(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);
+    ? { ...createCommand(project, `./${wrapper} ${goal}`, `sh ./${wrapper} ${options} ${goal}`), program: 'java' }
+    : createCommand(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);
 
 const jvmSources = /\.(?:java|kt|scala|groovy)$/;
 const hasJvmTests = (project: Tree): boolean =>
@@ -71,43 +72,49 @@ const maven: Ecosystem = {
   marker: /^pom\.xml$/,
   sources: jvmSources,
   inputs: /(?:^|\/)pom\.xml$|^\.mvn\//,
-  install: async (project) => onJvm(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet'),
+  install: async (project) => jvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet'),
   suites: async (project) =>
     hasJvmTests(project)
-      ? [onJvm(project, 'mvn', 'mvnw', 'test', '--batch-mode --no-transfer-progress --fail-at-end')]
+      ? [jvmCommand(project, 'mvn', 'mvnw', 'test', '--batch-mode --no-transfer-progress --fail-at-end')]
       : [],
 };
 
 const gradleOptions = '--no-daemon --console=plain --continue';
-/** A project with both builds has the same tests in each. */
+/** Gradle is skipped if the project also has a pom.xml, because both builds run the same tests. */
 const gradle: Ecosystem = {
   name: 'Gradle',
   marker: /^(?:build|settings)\.gradle(?:\.kts)?$/,
   sources: jvmSources,
   inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,
   install: async (project) =>
-    project.has('pom.xml') ? null : onJvm(project, 'gradle', 'gradlew', 'dependencies', `${gradleOptions} --quiet`),
+    project.has('pom.xml')
+      ? null
+      : jvmCommand(project, 'gradle', 'gradlew', 'dependencies', `${gradleOptions} --quiet`),
   suites: async (project) =>
-    hasJvmTests(project) && !project.has('pom.xml') ? [onJvm(project, 'gradle', 'gradlew', 'test', gradleOptions)] : [],
+    hasJvmTests(project) && !project.has('pom.xml')
+      ? [jvmCommand(project, 'gradle', 'gradlew', 'test', gradleOptions)]
+      : [],
 };
 
-/** `neverWork` matches this name, and no project has a folder with it. */
+/**
+ * CMake build folder. No project uses this name, and it matches the `.*cache` pattern that is excluded from commits.
+ */
 const cmakeFolder = '.cmake-cache';
 const cmake: Ecosystem = {
   name: 'CMake',
   marker: /^CMakeLists\.txt$/,
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
-  install: nothing,
+  install: noInstall,
   suites: async (project) => {
-    const lists = ['CMakeLists.txt', ...project.matching(/\/CMakeLists\.txt$|\.cmake$/)];
-    if (!(await project.contains(lists, /enable_testing|include\s*\(\s*CTest/i))) return [];
+    const cmakeFiles = ['CMakeLists.txt', ...project.matching(/\/CMakeLists\.txt$|\.cmake$/)];
+    if (!(await project.contains(cmakeFiles, /enable_testing|include\s*\(\s*CTest/i))) return [];
     const build = `cmake -S . -B ${cmakeFolder} && cmake --build ${cmakeFolder} --parallel "$(getconf _NPROCESSORS_ONLN)"`;
     return [
       {
-        ...command(project, 'ctest', `cd ${cmakeFolder} && ctest --output-on-failure`),
-        build: command(project, 'cmake --build', build),
-        noTests: `(cd ${cmakeFolder} && ctest -N | grep -q '^Total Tests: 0')`,
+        ...createCommand(project, 'ctest', `cd ${cmakeFolder} && ctest --output-on-failure`),
+        build: createCommand(project, 'cmake --build', build),
+        noTestsCheck: `(cd ${cmakeFolder} && ctest -N | grep -q '^Total Tests: 0')`,
       },
     ];
   },
@@ -118,12 +125,12 @@ const ruby: Ecosystem = {
   marker: /^Gemfile$/,
   sources: /\.rb$/,
   inputs: /(?:^|\/)Gemfile(?:\.lock)?$|\.gemspec$/,
-  isSeparate: always,
-  // Only root can write to the system's own gems.
+  isSeparate: alwaysSeparate,
+  // Install into vendor/bundle, because only root can write to the system gem folder.
   install: async (project) => ({
-    ...command(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
+    ...createCommand(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
     fallbacks: [
-      command(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
+      createCommand(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
     ],
   }),
   suites: async (project) => {
@@ -131,8 +138,8 @@ const ruby: Ecosystem = {
     const hasTests = project.matching(/^test\/.*(?:_test\.rb|\btest_[^/]*\.rb)$/).length > 0;
     const runner = project.has('bin/rails') ? 'ruby bin/rails test' : 'rake test';
     return [
-      ...(hasSpecs ? [command(project, 'bundle exec rspec')] : []),
-      ...(hasTests && project.has('Rakefile') ? [command(project, `bundle exec ${runner}`)] : []),
+      ...(hasSpecs ? [createCommand(project, 'bundle exec rspec')] : []),
+      ...(hasTests && project.has('Rakefile') ? [createCommand(project, `bundle exec ${runner}`)] : []),
     ];
   },
 };
@@ -144,36 +151,36 @@ const php: Ecosystem = {
   inputs: /^composer\.(?:json|lock)$/,
   isSeparate: async (inner) => inner.has('composer.lock'),
   install: async (project) => ({
-    ...command(project, 'composer install', 'composer install --no-interaction'),
+    ...createCommand(project, 'composer install', 'composer install --no-interaction'),
     result: 'vendor',
   }),
   suites: async (project) => {
     if (await project.contains(['composer.json'], /"test"\s*:\s*["[]/))
-      return [command(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
+      return [createCommand(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
     if (!project.has('phpunit.xml', 'phpunit.xml.dist', 'phpunit.dist.xml')) return [];
     const runner = project.has('tests/Pest.php') ? 'pest' : 'phpunit';
-    return [{ ...command(project, runner, `PATH="$PWD/vendor/bin:$PATH" ${runner}`), program: 'php' }];
+    return [{ ...createCommand(project, runner, `PATH="$PWD/vendor/bin:$PATH" ${runner}`), program: 'php' }];
   },
 };
 
-/** The tool refuses to choose if a folder has several. */
+/** Picks the solution or project file explicitly: `dotnet` fails if a folder has several. */
 const dotnetTarget = (project: Tree): string =>
-  quoted(`./${project.matching(/^[^/]+\.slnx?$/)[0] ?? project.matching(/^[^/]+\.[cf]sproj$/)[0]}`);
+  shellQuote(`./${project.matching(/^[^/]+\.slnx?$/)[0] ?? project.matching(/^[^/]+\.[cf]sproj$/)[0]}`);
 
 const dotnet: Ecosystem = {
   name: '.NET',
   marker: /\.(?:slnx?|[cf]sproj)$/,
   sources: /\.[cf]s$/,
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,
-  runsAll: true,
-  install: async (project) => command(project, 'dotnet restore', `dotnet restore ${dotnetTarget(project)}`),
+  testsAllProjects: true,
+  install: async (project) => createCommand(project, 'dotnet restore', `dotnet restore ${dotnetTarget(project)}`),
   suites: async (project) => {
-    const builds = project.matching(/(?:test|spec)[^/]*\.[cf]sproj$|Directory\.Build\.props$/i);
+    const buildFiles = project.matching(/(?:test|spec)[^/]*\.[cf]sproj$|Directory\.Build\.props$/i);
     const hasTests = await project.contains(
-      [...builds, ...project.matching(/\.[cf]sproj$/)],
+      [...buildFiles, ...project.matching(/\.[cf]sproj$/)],
       /Test\.Sdk|IsTestProject|xunit|nunit|mstest|TUnit/i,
     );
-    return hasTests ? [command(project, 'dotnet test', `dotnet test ${dotnetTarget(project)}`)] : [];
+    return hasTests ? [createCommand(project, 'dotnet test', `dotnet test ${dotnetTarget(project)}`)] : [];
   },
 };
 
@@ -186,21 +193,21 @@ const elixir: Ecosystem = {
     if (!(await project.contains(project.matching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m))) return null;
     const tools = 'mix local.hex --force --if-missing && mix local.rebar --force --if-missing';
     return {
-      ...command(project, 'mix deps.get', `${tools} && mix deps.get && MIX_ENV=test mix deps.compile`),
+      ...createCommand(project, 'mix deps.get', `${tools} && mix deps.get && MIX_ENV=test mix deps.compile`),
       result: 'deps',
     };
   },
-  suites: async (project) => (project.matching(/_test\.exs$/).length > 0 ? [command(project, 'mix test')] : []),
+  suites: async (project) => (project.matching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : []),
 };
 
-/** For all that no other row tests. A Makefile often only calls the commands of another row. */
+/** Fallback for files that no other ecosystem tests. A Makefile often just wraps another ecosystem's commands. */
 export const make: Ecosystem = {
   name: 'Make',
   marker: /^(?:GNUm|m|M)akefile$/,
-  sources: never,
-  inputs: never,
-  install: nothing,
-  suites: async (project) => [await makeTest(project)].filter((suite) => suite !== null),
+  sources: matchNothing,
+  inputs: matchNothing,
+  install: noInstall,
+  suites: async (project) => [await findMakeTestCommand(project)].filter((suite) => suite !== null),
 };
 
 /** How each kind of project is installed, built and tested. */

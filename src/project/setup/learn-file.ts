@@ -1,16 +1,17 @@
 import { secrets } from '../../base/secrets/secrets.ts';
 
-/** `NAME=value`, `"name": "value",` or `name: value`, as in files of settings. */
-const setting = /^\s*(?:export\s+|-\s+)?["']?([\w./:@-]+?)["']?\s*[=:]\s*(.+?),?\s*$/gm;
-const privateKey = /-----BEGIN [\s\S]+?-----END [^-]+-----/g;
+/** Matches a line of a config file: `NAME=value`, `"name": "value",` or `name: value`. */
+const settingPattern = /^\s*(?:export\s+|-\s+)?["']?([\w./:@-]+?)["']?\s*[=:]\s*(.+?),?\s*$/gm;
+const privateKeyPattern = /-----BEGIN [\s\S]+?-----END [^-]+-----/g;
 
 /**
- * Remembers the secrets in a file of settings or keys. The same rule applies as for environment variables, so
- * `NODE_ENV=production` is none.
+ * Registers the secrets in a config or key file for redaction. Uses the same rule as for environment variables, so
+ * `NODE_ENV=production` is not a secret.
  */
-export function learnFile(name: string, text: string): void {
-  for (const [key] of text.matchAll(privateKey)) secrets.learn(name, key);
-  for (const [, variable = '', value = ''] of text.matchAll(setting)) secrets.learnVariables({ [variable]: value });
-  // The whole file may be one token.
-  if (!text.trim().includes('\n')) secrets.learnVariables({ [`${name}_KEY`]: text.trim() });
+export function registerFileSecrets(name: string, text: string): void {
+  for (const [key] of text.matchAll(privateKeyPattern)) secrets.register(name, key);
+  for (const [, variable = '', value = ''] of text.matchAll(settingPattern))
+    secrets.registerVariables({ [variable]: value });
+  // A single-line file may be a bare token.
+  if (!text.trim().includes('\n')) secrets.registerVariables({ [`${name}_KEY`]: text.trim() });
 }

@@ -2,13 +2,15 @@ import { createHash, randomUUID } from 'node:crypto';
 import { lstat, mkdir, readdir, readFile, realpath, rename, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import { parseAs } from '../../base/parse-json.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
 import { isInside, removeFolder, sizeOnDisk } from '../../git/folders.ts';
 import type { FreeBytes } from '../../git/space.ts';
-import { type Repository, repositoryText } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
 
-/** Where package managers and compilers keep their caches, in a home. These folders hold no settings and no logins. */
+/**
+ * Cache folders of package managers and compilers, relative to the home folder. They hold no settings or credentials.
+ */
 const cacheFolders = [
   ...['.npm/_cacache', '.cache', '.local/share/pnpm', '.yarn/berry', '.bun/install/cache', '.bundle/cache'],
   ...[
@@ -25,48 +27,48 @@ const cacheFolders = [
 
 const gib = 1024 ** 3;
 const maxBytes = { repository: 4 * gib, all: 20 * gib };
-const keptForMs = 30 * 24 * 60 * 60_000;
-/** Space that must be left on the disk. */
-const leastFreeBytes = 5 * gib;
-/** Caches that have grown by less are not copied again. */
-const leastGrowth = 0.02;
-/** Copies of hundreds of thousands of small files take minutes. */
-const copyMs = 10 * 60_000;
+const maxAgeMs = 30 * 24 * 60 * 60_000;
+/** Free disk space that must remain after a copy. */
+const minFreeBytes = 5 * gib;
+/** Caches that grew by less than this fraction are not saved again. */
+const minGrowthRatio = 0.02;
+/** Copying hundreds of thousands of small files takes minutes. */
+const copyTimeoutMs = 10 * 60_000;
 
 const entrySchema = z.object({
-  /** A hash of all that `outputs` depend on. Null if only the caches of the home are kept. */
+  /** Hash of everything that `outputs` depend on. Null if only the home folder's caches are saved. */
   key: z.string().nullable(),
   /** A hash of all tracked files. */
   sources: z.string(),
-  /** What the setup has added to the clone. */
+  /** The paths that the setup added to the clone. */
   outputs: z.array(z.string()),
-  /** How many fallbacks each project has needed. */
+  /** Number of install fallbacks that each project needed. */
   fallbacks: z.record(z.string(), z.int()),
   bytes: z.number(),
 });
-export type WarmEntry = z.infer<typeof entrySchema>;
+export type WarmCacheEntry = z.infer<typeof entrySchema>;
 
-/** The folders of an attempt that no agent has touched yet. */
-export interface Fresh {
+/** The folders of an attempt, before the agent has run in them. */
+export interface FreshFolders {
   readonly home: string;
   readonly clone: string;
 }
 
 /**
- * The result of the last setup of each repository, in `downloads/<id>` of the peer's home.
+ * Caches the result of the last setup of each repository, in `downloads/<id>` of the peer's home.
  *
- * `original` is never handed out. An attempt takes the `spare` copy by renaming it, so it waits for no copy and gets plain
- * folders. The next spare is made while the agent works. Nothing goes back, and no repository sees the files of another:
- * pnpm, cargo and Go trust their caches, so whoever can write there decides what they install.
+ * Attempts never use the `original` copy directly. An attempt takes the `spare` copy by renaming it, which is instant
+ * and yields plain folders. The next spare is copied while the agent works. To prevent cache poisoning, nothing that an
+ * agent touched is written back, and repositories never share files: pnpm, cargo and Go trust their caches.
  */
 export class WarmCache {
   readonly #folder: string;
   /** Emptied at every start of the peer. */
   readonly #scratch: string;
   readonly #freeBytes: FreeBytes;
-  /** The last operation on each cache. */
-  readonly #busy = new Map<string, Promise<void>>();
-  readonly #closed = new AbortController();
+  /** The tail of the operation queue of each cache. */
+  readonly #queues = new Map<string, Promise<void>>();
+  readonly #abortController = new AbortController();
 
   constructor(home: string, freeBytes: FreeBytes) {
     this.#folder = join(home, 'downloads');
@@ -74,145 +76,159 @@ export class WarmCache {
     this.#freeBytes = freeBytes;
   }
 
-  /** Puts the caches into the home. If the key fits, also puts the outputs into the clone, and returns their entry. */
-  async restore(repository: Repository, key: string | null, to: Fresh): Promise<WarmEntry | null> {
-    let restored: WarmEntry | null = null;
-    await this.#alone(idOf(repository), async (cache) => {
-      const entry = await entryIn(cache);
+  /**
+   * Restores the package caches into the home folder. If the key matches, also restores the install outputs into the
+   * clone and returns the cache entry.
+   */
+  async restore(repository: Repository, key: string | null, to: FreshFolders): Promise<WarmCacheEntry | null> {
+    let restored: WarmCacheEntry | null = null;
+    await this.#runExclusive(cacheIdOf(repository), async (cacheDir) => {
+      const entry = await readEntry(cacheDir);
       if (entry === null) return;
-      await utimes(cache, new Date(), new Date());
-      await this.#makeSpare(cache, entry);
-      // From here on, a crash must not leave a part of it as the spare.
-      const taken = join(cache, 'taken');
-      await removeFolder(taken);
-      await rename(join(cache, 'spare'), taken);
-      await moveAll(await cachesIn(join(taken, 'home')), join(taken, 'home'), to.home);
+      await utimes(cacheDir, new Date(), new Date());
+      await this.#ensureSpare(cacheDir, entry);
+      // Rename the spare first, so that a crash cannot leave a partial spare behind.
+      const claimedDir = join(cacheDir, 'taken');
+      await removeFolder(claimedDir);
+      await rename(join(cacheDir, 'spare'), claimedDir);
+      await moveAll(await listCacheFolders(join(claimedDir, 'home')), join(claimedDir, 'home'), to.home);
       if (key === null || entry.key !== key) return;
-      await moveAll(entry.outputs, join(taken, 'clone'), to.clone);
+      await moveAll(entry.outputs, join(claimedDir, 'clone'), to.clone);
       restored = entry;
     });
     return restored;
   }
 
-  /** Call it before an agent has started, and only if the setup ran the repository's own code: all later tasks get it. */
-  async keep(repository: Repository, entry: Omit<WarmEntry, 'bytes'>, from: Fresh): Promise<void> {
-    await this.#alone(idOf(repository), async (cache) => {
-      const caches = await cachesIn(from.home);
+  /**
+   * Saves a setup result. All later tasks reuse it, so call this only before the agent starts and only for trusted
+   * code.
+   */
+  async save(repository: Repository, entry: Omit<WarmCacheEntry, 'bytes'>, from: FreshFolders): Promise<void> {
+    await this.#runExclusive(cacheIdOf(repository), async (cacheDir) => {
+      const caches = await listCacheFolders(from.home);
       const cacheBytes = await sizeOnDisk(caches.map((name) => join(from.home, name)));
-      // Old versions pile up. The next setup starts afresh.
-      if (cacheBytes > maxBytes.repository) return removeFolder(cache);
+      // Old package versions accumulate. Drop an oversized cache, so the next setup starts fresh.
+      if (cacheBytes > maxBytes.repository) return removeFolder(cacheDir);
       const bytes = cacheBytes + (await sizeOnDisk(entry.outputs.map((path) => join(from.clone, path))));
-      const kept =
+      const newEntry =
         bytes > maxBytes.repository ? { ...entry, key: null, outputs: [], bytes: cacheBytes } : { ...entry, bytes };
-      const before = await entryIn(cache);
-      if (kept.key === null && kept.bytes <= (before?.bytes ?? 0) * (1 + leastGrowth)) return;
-      await this.#create(cache, kept.bytes, async (next) => {
-        await this.#copy(caches, from.home, join(next, 'original', 'home'));
-        await this.#copy(kept.outputs, from.clone, join(next, 'original', 'clone'));
-        await writeFile(join(next, 'entry.json'), JSON.stringify(kept));
+      const previousEntry = await readEntry(cacheDir);
+      if (newEntry.key === null && newEntry.bytes <= (previousEntry?.bytes ?? 0) * (1 + minGrowthRatio)) return;
+      await this.#replaceFolder(cacheDir, newEntry.bytes, async (stagingDir) => {
+        await this.#copy(caches, from.home, join(stagingDir, 'original', 'home'));
+        await this.#copy(newEntry.outputs, from.clone, join(stagingDir, 'original', 'clone'));
+        await writeFile(join(stagingDir, 'entry.json'), JSON.stringify(newEntry));
       });
     });
   }
 
-  /** Makes the spare for the next attempt in the background, and frees space. */
-  refillLater(repository: Repository): void {
+  /** Creates the spare for the next attempt and prunes old caches, in the background. */
+  refillInBackground(repository: Repository): void {
     this.#refill(repository).catch(() => {});
   }
 
   async #refill(repository: Repository): Promise<void> {
-    await this.#alone(idOf(repository), async (cache) => {
-      const entry = await entryIn(cache);
-      await removeFolder(join(cache, 'taken'));
-      if (entry !== null) await this.#makeSpare(cache, entry);
+    await this.#runExclusive(cacheIdOf(repository), async (cacheDir) => {
+      const entry = await readEntry(cacheDir);
+      await removeFolder(join(cacheDir, 'taken'));
+      if (entry !== null) await this.#ensureSpare(cacheDir, entry);
     });
     await this.prune();
   }
 
-  /** Removes the caches that have not been used for long, and the oldest until the rest fits. Never throws. */
+  /** Removes expired caches, then the least recently used caches until the rest fit the size limit. Never throws. */
   async prune(): Promise<void> {
-    const all: { readonly name: string; readonly bytes: number; readonly atMs: number }[] = [];
+    const caches: { readonly name: string; readonly bytes: number; readonly atMs: number }[] = [];
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, name);
-      const [found, entry] = [await stat(path).catch(() => null), await entryIn(path)];
-      // A folder without an entry is one of an older version.
-      if (found !== null) all.push({ name, bytes: 2 * (entry?.bytes ?? 0), atMs: entry === null ? 0 : found.mtimeMs });
+      const [stats, entry] = [await stat(path).catch(() => null), await readEntry(path)];
+      // A folder without an entry was written by an older version. Treat it as expired.
+      if (stats !== null)
+        caches.push({ name, bytes: 2 * (entry?.bytes ?? 0), atMs: entry === null ? 0 : stats.mtimeMs });
     }
-    let left = maxBytes.all;
-    for (const { name, bytes, atMs } of all.toSorted((a, b) => b.atMs - a.atMs)) {
-      left -= bytes;
-      if (left < 0 || Date.now() - atMs > keptForMs) await this.#alone(name, removeFolder);
+    let remainingBytes = maxBytes.all;
+    for (const { name, bytes, atMs } of caches.toSorted((a, b) => b.atMs - a.atMs)) {
+      remainingBytes -= bytes;
+      if (remainingBytes < 0 || Date.now() - atMs > maxAgeMs) await this.#runExclusive(name, removeFolder);
     }
   }
 
-  /** Stops copies that are under way. */
+  /** Aborts running copies and waits for pending operations. */
   async close(): Promise<void> {
-    this.#closed.abort();
-    await Promise.all(this.#busy.values());
+    this.#abortController.abort();
+    await Promise.all(this.#queues.values());
   }
 
-  async #makeSpare(cache: string, { bytes }: WarmEntry): Promise<void> {
-    const spare = join(cache, 'spare');
+  async #ensureSpare(cacheDir: string, { bytes }: WarmCacheEntry): Promise<void> {
+    const spare = join(cacheDir, 'spare');
     if (!(await exists(spare)))
-      await this.#create(spare, bytes, (next) => this.#copy(['home', 'clone'], join(cache, 'original'), next));
+      await this.#replaceFolder(spare, bytes, (stagingDir) =>
+        this.#copy(['home', 'clone'], join(cacheDir, 'original'), stagingDir),
+      );
   }
 
-  /** Replaces a folder with a complete new one: some package managers take half a package for a whole one. */
-  async #create(folder: string, bytes: number, fill: (next: string) => Promise<void>): Promise<void> {
-    const next = join(this.#scratch, randomUUID());
-    await mkdir(next, { recursive: true, mode: 0o700 });
+  /**
+   * Replaces a folder with a fully written new one: some package managers mistake a partial package for a complete one.
+   */
+  async #replaceFolder(folder: string, bytes: number, fill: (stagingDir: string) => Promise<void>): Promise<void> {
+    const stagingDir = join(this.#scratch, randomUUID());
+    await mkdir(stagingDir, { recursive: true, mode: 0o700 });
     try {
-      if ((await this.#freeBytes(next)) < leastFreeBytes + bytes) return;
-      await fill(next);
+      if ((await this.#freeBytes(stagingDir)) < minFreeBytes + bytes) return;
+      await fill(stagingDir);
       await removeFolder(folder);
       await mkdir(dirname(folder), { recursive: true, mode: 0o700 });
-      await rename(next, folder);
+      await rename(stagingDir, folder);
     } finally {
-      await removeFolder(next);
+      await removeFolder(stagingDir);
     }
   }
 
-  /** Copies links as they are. On file systems that can, the copies share their space. */
+  /** Copies the paths and preserves symlinks. Uses copy-on-write where the file system supports it. */
   async #copy(paths: readonly string[], from: string, to: string): Promise<void> {
     await mkdir(to, { recursive: true });
     if (paths.length === 0) return;
-    const options = { cwd: from, timeoutMs: copyMs, signal: this.#closed.signal };
+    const options = { cwd: from, timeoutMs: copyTimeoutMs, signal: this.#abortController.signal };
     const { failed, stderr } = await run('nice', ['cp', '-a', '--parents', '--', ...paths, to], options);
     if (failed) throw new Error(stderr);
   }
 
-  /** Runs one operation at a time on a cache. A cache only saves time, so an error has no other effect. */
-  async #alone(id: string, action: (cache: string) => Promise<void>): Promise<void> {
-    const before = this.#busy.get(id);
+  /** Serializes the operations on one cache. Errors are ignored, because the cache is only an optimization. */
+  async #runExclusive(id: string, action: (cacheDir: string) => Promise<void>): Promise<void> {
+    const previous = this.#queues.get(id);
     const done = (async () => {
-      await before;
+      await previous;
       await action(join(this.#folder, id)).catch(() => {});
     })();
-    this.#busy.set(id, done);
+    this.#queues.set(id, done);
     await done;
-    if (this.#busy.get(id) === done) this.#busy.delete(id);
+    if (this.#queues.get(id) === done) this.#queues.delete(id);
   }
 }
 
-const idOf = (repository: Repository): string => {
-  const name = repositoryText(repository);
+const cacheIdOf = (repository: Repository): string => {
+  const name = formatRepository(repository);
   const text = repository.type === 'github' ? name.toLowerCase() : name;
   return createHash('sha256').update(text).digest('hex').slice(0, 24);
 };
 
-const entryIn = async (cache: string): Promise<WarmEntry | null> =>
-  parseAs(entrySchema, await readFile(join(cache, 'entry.json'), 'utf8').catch(() => ''));
+const readEntry = async (cacheDir: string): Promise<WarmCacheEntry | null> =>
+  parseJsonAs(entrySchema, await readFile(join(cacheDir, 'entry.json'), 'utf8').catch(() => ''));
 
 const exists = async (path: string): Promise<boolean> => (await lstat(path).catch(() => null)) !== null;
 
-/** The folders in a home that are really there: a setup can leave links to any place in it. */
-async function cachesIn(home: string): Promise<readonly string[]> {
+/** Lists the cache folders that exist in a home folder. Skips symlinks, which a setup could point anywhere. */
+async function listCacheFolders(home: string): Promise<readonly string[]> {
   const root = await realpath(home).catch(() => null);
   if (root === null) return [];
-  const real = await Promise.all(cacheFolders.map((name) => realpath(join(root, name)).catch(() => null)));
-  return cacheFolders.filter((name, i) => real[i] === join(root, name));
+  const realPaths = await Promise.all(cacheFolders.map((name) => realpath(join(root, name)).catch(() => null)));
+  return cacheFolders.filter((name, i) => realPaths[i] === join(root, name));
 }
 
-/** A later commit may have a file or a link in the place of one of them. */
+/**
+ * Moves the paths, skipping targets that exist or resolve outside `to`: a later commit may have a file or symlink
+ * there.
+ */
 async function moveAll(paths: readonly string[], from: string, to: string): Promise<void> {
   await mkdir(to, { recursive: true, mode: 0o700 });
   for (const path of paths) {

@@ -3,14 +3,14 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
-import { hiddenPathIn } from '../../sandbox/sharing.ts';
+import { findHiddenHomePath } from '../../sandbox/sharing.ts';
 
-const localPort = /(?:localhost|127\.0\.0\.1|::1\]?|\bport|PGSQL)\W{1,3}(\d{2,5})\b/gi;
-const mostClues = 2_000;
+const localPortPattern = /(?:localhost|127\.0\.0\.1|::1\]?|\bport|PGSQL)\W{1,3}(\d{2,5})\b/gi;
+const maxLinesWithPaths = 2_000;
 
 /**
- * Finds out whether a command has failed because of its sandbox. The output only points to a suspect. The suspect counts
- * if the sandbox has really blocked that host, or if this PC really has that file or service.
+ * Detects whether a command failed because of its sandbox. Hosts, ports and paths in the output are only candidates. A
+ * candidate counts if the sandbox actually blocked the host, or if the file or service actually exists on this PC.
  */
 export class ObstacleFinder {
   readonly #ports = new Set<number>();
@@ -25,32 +25,39 @@ export class ObstacleFinder {
 
   push(line: string): void {
     const text = line.slice(0, 1_000);
-    for (const [, port] of text.matchAll(localPort)) this.#ports.add(Number(port));
+    for (const [, port] of text.matchAll(localPortPattern)) this.#ports.add(Number(port));
     for (const entry of this.#blockedHosts()) if (text.includes(entry.replace(/:\d+$/, ''))) this.#hosts.add(entry);
-    if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < mostClues) this.#linesWithPaths.push(text);
+    if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < maxLinesWithPaths)
+      this.#linesWithPaths.push(text);
   }
 
-  /** `visible` is what the sandbox shows, and `ownHome` is what it shows in the place of the person's home. */
-  async find(visible: readonly string[], ownHome: string): Promise<Obstacle | null> {
+  /**
+   * Returns the first confirmed obstacle. `visiblePaths` are the paths that the sandbox exposes, and `sandboxHome` is
+   * the folder that replaces the user's home.
+   */
+  async find(visiblePaths: readonly string[], sandboxHome: string): Promise<Obstacle | null> {
     const [host] = this.#hosts;
-    const listening = this.#ports.size === 0 ? [] : await listeningPorts();
-    const port = [...this.#ports].find((one) => listening.includes(one));
-    const path = await hiddenPathIn(this.#linesWithPaths, visible);
-    // Compilers name files in their caches, which the person has too.
-    const isHidden = path !== null && !existsSync(join(ownHome, path.slice(this.#home.length)));
-    const found: readonly (Obstacle | false)[] = [
+    const listening = this.#ports.size === 0 ? [] : await readListeningPorts();
+    const port = [...this.#ports].find((candidate) => listening.includes(candidate));
+    const path = await findHiddenHomePath(this.#linesWithPaths, visiblePaths);
+    // Ignore a path that also exists in the sandbox's home: compilers print cache paths that the user has too.
+    const isHidden = path !== null && !existsSync(join(sandboxHome, path.slice(this.#home.length)));
+    const candidates: readonly (Obstacle | false)[] = [
       host !== undefined && { code: 'blocked-host', subject: host },
       port !== undefined && { code: 'local-service', subject: `localhost:${port}` },
       isHidden && { code: 'hidden-path', subject: `~${path.slice(this.#home.length)}` },
     ];
     return (
-      found.find((one): one is Obstacle => one !== false && Buffer.byteLength(one.subject) <= maxSubjectBytes) ?? null
+      candidates.find(
+        (candidate): candidate is Obstacle =>
+          candidate !== false && Buffer.byteLength(candidate.subject) <= maxSubjectBytes,
+      ) ?? null
     );
   }
 }
 
-/** The TCP ports on which programs of this PC listen: see proc_net(5). */
-async function listeningPorts(): Promise<readonly number[]> {
+/** Returns the TCP ports on which processes of this PC listen. See proc_net(5). */
+async function readListeningPorts(): Promise<readonly number[]> {
   const tables = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')),
   );

@@ -1,6 +1,6 @@
-import { clip, printable } from '../../base/lines.ts';
+import { clip, stripControlCharacters } from '../../base/lines.ts';
 
-/** The last lines of an output, with at most `maxLength` characters in total. */
+/** Keeps the last lines of a command's output, up to `maxLength` characters in total. */
 export class Tail {
   readonly #maxLength: number;
   readonly #lines: string[] = [];
@@ -11,7 +11,7 @@ export class Tail {
   }
 
   push(line: string): void {
-    const text = clip(printable(line), this.#maxLength - 1);
+    const text = clip(stripControlCharacters(line), this.#maxLength - 1);
     this.#lines.push(text);
     this.#length += text.length + 1;
     while (this.#length > this.#maxLength) this.#length -= (this.#lines.shift()?.length ?? 0) + 1;

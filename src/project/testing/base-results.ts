@@ -1,24 +1,27 @@
-import type { Failure } from '../shell/shell.ts';
+import type { CommandFailure } from '../shell/shell.ts';
 
-/** A failure may come from a service that was down, so it is not believed for ever. */
-const keptForMs = 60 * 60_000;
-const mostResults = 200;
+/** Cached failures expire, because they may be caused by a temporary outage. */
+const failureTtlMs = 60 * 60_000;
+const maxResults = 200;
 
-/** How suites end without a change, by commit and command. Null: it does not fail. */
-export class BaseResults {
-  readonly #results = new Map<string, { readonly failure: Failure | null; readonly atMs: number }>();
+/**
+ * Caches suite results on the base commit, keyed by commit and command. Null means that the suite did not fail, and
+ * undefined is a cache miss.
+ */
+export class BaseResultCache {
+  readonly #results = new Map<string, { readonly failure: CommandFailure | null; readonly atMs: number }>();
 
-  get(key: string): Failure | null | undefined {
-    const kept = this.#results.get(key);
-    return kept === undefined || (kept.failure !== null && Date.now() - kept.atMs > keptForMs)
+  get(key: string): CommandFailure | null | undefined {
+    const cached = this.#results.get(key);
+    return cached === undefined || (cached.failure !== null && Date.now() - cached.atMs > failureTtlMs)
       ? undefined
-      : kept.failure;
+      : cached.failure;
   }
 
-  set(key: string, failure: Failure | null): void {
+  set(key: string, failure: CommandFailure | null): void {
     this.#results.delete(key);
     this.#results.set(key, { failure, atMs: Date.now() });
     const [oldest] = this.#results.keys();
-    if (oldest !== undefined && this.#results.size > mostResults) this.#results.delete(oldest);
+    if (oldest !== undefined && this.#results.size > maxResults) this.#results.delete(oldest);
   }
 }

@@ -2,31 +2,31 @@ import { oneLine } from '../../base/lines.ts';
 import type { Obstacle } from '../../protocol/causes.ts';
 import type { SuiteResult } from '../checkout.ts';
 import { compareFailures } from '../shell/failures.ts';
-import type { Failure, Stage } from '../shell/shell.ts';
+import type { CommandFailure, CommandStage } from '../shell/shell.ts';
 import type { TestPlan } from './plan.ts';
-import { type SuiteReport, subjectOf, type Verdict } from './verdict.ts';
+import { type SuiteReport, toProblemSubject, type Verdict } from './verdict.ts';
 
 /** The shell's exit code for an unknown command. */
-export const notFound = 127;
+export const commandNotFoundCode = 127;
 
-const stages: readonly Stage[] = ['install', 'build', 'test'];
+const stages: readonly CommandStage[] = ['install', 'build', 'test'];
 
-export interface Evidence {
+export interface VerdictInput {
   readonly plan: Pick<TestPlan, 'untouched' | 'untested'>;
   readonly results: readonly SuiteResult[];
-  /** By the id of a suite: how it fails without the change. Absent if it does not. */
-  readonly base: ReadonlyMap<string, Failure>;
-  /** See `Checkout.suspect`. */
+  /** Failures on the base commit, by suite id. A suite that did not fail there has no entry. */
+  readonly base: ReadonlyMap<string, CommandFailure>;
+  /** See `Checkout.suspectedObstacle`. */
   readonly suspect: Obstacle | null;
 }
 
-interface Judged {
+interface SuiteVerdict {
   readonly report: SuiteReport;
   readonly verdict: Verdict;
 }
 
-/** The first of these that applies to a suite decides the verdict. A suite without tests proves nothing either way. */
-const priority: readonly SuiteReport['result'][] = [
+/** The first result in this list that any suite has decides the verdict. A suite without tests proves nothing. */
+const resultPriority: readonly SuiteReport['result'][] = [
   'failed',
   'not-comparable',
   'fails-on-base',
@@ -35,56 +35,70 @@ const priority: readonly SuiteReport['result'][] = [
   'no-tests',
 ];
 
-/** A change is verified only if every suite that it touches has run and passed. */
-export function judge({ plan, results, base, suspect }: Evidence): Verdict {
-  const judged = results.map((result) => judgeSuite(result, base.get(result.id), suspect));
+/** Combines the suite results into a verdict. A change is verified only if every affected suite ran and passed. */
+export function computeVerdict({ plan, results, base, suspect }: VerdictInput): Verdict {
+  const suiteVerdicts = results.map((result) => computeSuiteVerdict(result, base.get(result.id), suspect));
   const untouched = plan.untouched.map(({ name, folder }): SuiteReport => ({ name, folder, result: 'untouched' }));
-  const suites = [...judged.map(({ report }) => report), ...untouched];
-  const [first] = priority.flatMap((result) => judged.filter(({ report }) => report.result === result));
-  if (first === undefined)
+  const suites = [...suiteVerdicts.map(({ report }) => report), ...untouched];
+  const [decisive] = resultPriority.flatMap((result) => suiteVerdicts.filter(({ report }) => report.result === result));
+  if (decisive === undefined)
     return { type: 'not-run', reason: 'no test command was given, and none was found in the repository', suites };
-  if (first.verdict.type !== 'passed') return { ...first.verdict, suites };
-  const [path] = [...plan.untested, ...untestedSources(results)];
-  if (path !== undefined)
+  if (decisive.verdict.type !== 'passed') return { ...decisive.verdict, suites };
+  const [untestedPath] = [...plan.untested, ...findUntestedSources(results)];
+  if (untestedPath !== undefined)
     return {
       type: 'not-run',
-      reason: `no tests were found for \`${oneLine(path, 200).replaceAll('`', "'")}\``,
+      reason: `no tests were found for \`${oneLine(untestedPath, 200).replaceAll('`', "'")}\``,
       suites,
     };
-  return { type: 'passed', command: judged.length === 1 ? first.report.name : null, suites };
+  return { type: 'passed', command: suiteVerdicts.length === 1 ? decisive.report.name : null, suites };
 }
 
-/** The changed sources of projects that have turned out to have no tests. */
-const untestedSources = (results: readonly SuiteResult[]): readonly string[] =>
+/** Returns the changed source files of projects that turned out to have no tests. */
+const findUntestedSources = (results: readonly SuiteResult[]): readonly string[] =>
   results.flatMap(({ project, source }) =>
-    source !== undefined && results.every((one) => one.project !== project || one.type === 'no-tests') ? [source] : [],
+    source !== undefined && results.every((result) => result.project !== project || result.type === 'no-tests')
+      ? [source]
+      : [],
   );
 
-function judgeSuite(result: SuiteResult, base: Failure | undefined, suspect: Obstacle | null): Judged {
+function computeSuiteVerdict(
+  result: SuiteResult,
+  baseFailure: CommandFailure | undefined,
+  suspect: Obstacle | null,
+): SuiteVerdict {
   const { name, folder } = result.suite;
-  const as = (what: SuiteReport['result'], verdict: Verdict): Judged => ({
-    report: { name, folder, result: what },
+  const toSuiteVerdict = (outcome: SuiteReport['result'], verdict: Verdict): SuiteVerdict => ({
+    report: { name, folder, result: outcome },
     verdict,
   });
-  const lacksProgram: Obstacle = { code: 'missing-program', subject: subjectOf(name) };
-  if (result.type === 'passed') return as('passed', { type: 'passed', command: name });
-  if (result.type === 'no-tests') return as('no-tests', { type: 'not-run', reason: 'there are no tests' });
-  if (result.type !== 'failed') return as('obstructed', { type: 'not-run', reason: null, obstacle: lacksProgram });
+  const missingExecutable: Obstacle = { code: 'missing-program', subject: toProblemSubject(name) };
+  if (result.type === 'passed') return toSuiteVerdict('passed', { type: 'passed', command: name });
+  if (result.type === 'no-tests') return toSuiteVerdict('no-tests', { type: 'not-run', reason: 'there are no tests' });
+  if (result.type !== 'failed')
+    return toSuiteVerdict('obstructed', { type: 'not-run', reason: null, obstacle: missingExecutable });
 
   const { failure } = result;
-  const { command, how, tail, stage } = failure;
-  const obstructed = (obstacle: Obstacle): Judged =>
-    as('obstructed', { type: 'not-run', reason: null, obstacle, tail });
-  const failed = { type: 'failed', command, how, tail } as const;
-  // The change may rightly need a dependency from a blocked host.
+  const { command, exitDescription, tail, stage } = failure;
+  const obstructed = (obstacle: Obstacle): SuiteVerdict =>
+    toSuiteVerdict('obstructed', { type: 'not-run', reason: null, obstacle, tail });
+  const failed = { type: 'failed', command, how: exitDescription, tail } as const;
+  // Do not blame the change: it may legitimately need a dependency from a blocked host.
   if (stage === 'install' && failure.obstacle?.code === 'blocked-host') return obstructed(failure.obstacle);
-  if (base === undefined || stages.indexOf(stage) < stages.indexOf(base.stage)) return as('failed', failed);
-  const compared =
-    stage === base.stage ? compareFailures(failure.failures, base.failures) : ({ type: 'unclear' } as const);
-  if (compared.type === 'worse') return as('failed', { ...failed, added: compared.added });
-  const isNotFound = failure.code === notFound && base.code === notFound;
-  const obstacle = failure.obstacle ?? base.obstacle ?? base.suspect ?? (isNotFound ? lacksProgram : suspect);
+  if (baseFailure === undefined || stages.indexOf(stage) < stages.indexOf(baseFailure.stage))
+    return toSuiteVerdict('failed', failed);
+  const comparison =
+    stage === baseFailure.stage
+      ? compareFailures(failure.failures, baseFailure.failures)
+      : ({ type: 'unclear' } as const);
+  if (comparison.type === 'worse') return toSuiteVerdict('failed', { ...failed, added: comparison.added });
+  const isNotFound = failure.code === commandNotFoundCode && baseFailure.code === commandNotFoundCode;
+  const obstacle =
+    failure.obstacle ??
+    baseFailure.obstacle ??
+    baseFailure.suspectedObstacle ??
+    (isNotFound ? missingExecutable : suspect);
   if (obstacle !== null) return obstructed(obstacle);
-  const onBase = compared.type === 'same' ? 'fails-on-base' : 'not-comparable';
-  return as(onBase, { ...failed, onBase });
+  const onBase = comparison.type === 'same' ? 'fails-on-base' : 'not-comparable';
+  return toSuiteVerdict(onBase, { ...failed, onBase });
 }

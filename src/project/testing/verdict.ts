@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes, type Obstacle, type TestProblem } from '../../protocol/causes.ts';
 
-/** What became of one suite. */
+/** The outcome of one suite. */
 export interface SuiteReport {
   readonly name: string;
   readonly folder: string;
@@ -11,40 +11,40 @@ export interface SuiteReport {
 /** The result of the repository's tests for a commit. `suites` is absent if an earlier attempt ran them. */
 export type Verdict = {
   readonly suites?: readonly SuiteReport[];
-} /** `command` null: unknown, or there are several. */ & (
+} /* `command` is null if it is unknown or if several commands ran. */ & (
   | { readonly type: 'passed'; readonly command: string | null }
   | {
       readonly type: 'failed';
       readonly command: string | null;
-      /** "ended with exit code 1" */
+      /** Describes the exit, such as "ended with exit code 1". */
       readonly how: string;
       readonly tail: string;
-      /** The base fails too, so the agent is not to blame. */
+      /** Set if the tests also fail on the base commit, so the agent is not at fault. */
       readonly onBase?: 'fails-on-base' | 'not-comparable';
-      /** The base has other failures. These are the new ones. */
+      /** The failures that the change added, if the base commit already had other failures. */
       readonly added?: readonly string[];
     }
-  /** `reason` null: unknown, or the obstacle is the reason. */
+  /** `reason` is null if it is unknown or if `obstacle` explains it. */
   | { readonly type: 'not-run'; readonly reason: string | null; readonly obstacle?: Obstacle; readonly tail?: string }
 );
 
-/** As stored in a commit and in a task's result; null if nothing was run. */
+/** Converts a verdict to the flag stored in a commit and in a task's result. Null means that no tests ran. */
 export const isVerified = (verdict: Verdict): boolean | null =>
   verdict.type === 'not-run' ? null : verdict.type === 'passed';
 
-/** The verdict that a commit's trailer tells. It does not name the command. */
-export function verdictOf(verified: boolean | null): Verdict {
+/** Rebuilds a verdict from the flag in a commit trailer, which does not record the command. */
+export function verdictFromTrailer(verified: boolean | null): Verdict {
   if (verified === null) return { type: 'not-run', reason: null };
   if (verified) return { type: 'passed', command: null };
   return { type: 'failed', command: null, how: 'failed in an earlier attempt, whose log has its output', tail: '' };
 }
 
-/** Why the tests did not pass, unless the change is to blame. */
-export function problemOf(verdict: Verdict): TestProblem | null {
+/** Returns why the tests did not pass, or null if they passed or the change is at fault. */
+export function toTestProblem(verdict: Verdict): TestProblem | null {
   if (verdict.type === 'not-run') return verdict.obstacle ?? null;
   if (verdict.type === 'passed' || verdict.onBase === undefined) return null;
-  return { code: verdict.onBase, subject: subjectOf(verdict.command ?? '') };
+  return { code: verdict.onBase, subject: toProblemSubject(verdict.command ?? '') };
 }
 
-/** A character takes at most four bytes. */
-export const subjectOf = (command: string): string => oneLine(command, maxSubjectBytes / 4);
+/** Truncates a command name to fit `maxSubjectBytes`, assuming up to four bytes per character. */
+export const toProblemSubject = (command: string): string => oneLine(command, maxSubjectBytes / 4);

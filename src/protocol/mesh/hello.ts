@@ -3,36 +3,36 @@ import { causeSchema } from '../causes.ts';
 import { extensible } from '../values/bounds.ts';
 import { peerIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
-import { nameSchema, specialtySchema, sumSchema } from '../values/schemas.ts';
+import { nameSchema, specialtySchema, totalCostSchema } from '../values/schemas.ts';
 import { pollIdSchema } from '../watch.ts';
 import { voucherSchema } from './member.ts';
 
-/** The protocols that a program speaks. */
-export interface Protocols {
+/** An inclusive range of protocol versions. */
+export interface ProtocolRange {
   readonly lowest: number;
   readonly highest: number;
 }
 
-/** Within one protocol, unknown fields are ignored or passed on. */
-export const protocols: Protocols = { lowest: 1, highest: 1 };
+/** The protocol versions that this release supports. Within one version, unknown fields are ignored or forwarded. */
+export const supportedProtocols: ProtocolRange = { lowest: 1, highest: 1 };
 
-/** Two peers use the highest protocol that both speak. Null if there is none: then they refuse each other. */
-export function commonProtocol(one: Protocols, other: Protocols): number | null {
-  const common = Math.min(one.highest, other.highest);
-  return common >= Math.max(one.lowest, other.lowest) ? common : null;
+/** Returns the highest protocol version that both peers support, or null if they must reject each other. */
+export function negotiateProtocol(a: ProtocolRange, b: ProtocolRange): number | null {
+  const common = Math.min(a.highest, b.highest);
+  return common >= Math.max(a.lowest, b.lowest) ? common : null;
 }
 
-/** Why a peer takes no work for now. */
+/** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
 
 /** A usage limit of an account, and when it ends. */
-const limitSchema = z.object({ until: wallMsSchema, why: causeSchema });
+const usageLimitSchema = z.object({ until: wallMsSchema, why: causeSchema });
 
-/** The cost of a peer's agents on one day, in UTC. Days are counted from the epoch. */
-export const daySpendSchema = z.object({ day: z.int().nonnegative(), usd: sumSchema });
+/** The cost of a peer's agents on one UTC day. `day` counts from the epoch. */
+export const daySpendSchema = z.object({ day: z.int().nonnegative(), usd: totalCostSchema });
 export type DaySpend = z.infer<typeof daySpendSchema>;
 
-/** What a peer gossips about itself, on change and at an interval. A higher seq is newer. */
+/** The status that a peer gossips about itself, on change and periodically. A higher `seq` is newer. */
 export const advertSchema = extensible({
   peer: peerIdSchema,
   name: nameSchema,
@@ -41,40 +41,40 @@ export const advertSchema = extensible({
   specialties: z.array(specialtySchema).max(Limits.specialties),
   capacity: z.int().min(0).max(1_000),
   running: z.int().nonnegative(),
-  /** What runs agents there, and takes new work if there are several. */
+  /** The peer's executor. If the peer has several, this is the executor that takes new work. */
   executor: z.string().max(100).nullable(),
   /**
-   * All agents there, in the order in which they are used, and until when each rests. Absent if there is only one. It
-   * must stay short: see `Limits.unknownFields`.
+   * All agents of the peer in order of use, each with the time until which it is unavailable. Absent if there is only
+   * one agent. Must stay small: see `Limits.unknownFields`.
    */
   agents: z
     .array(z.object({ name: z.string().max(20), until: wallMsSchema.nullable() }))
     .max(16)
     .readonly()
     .optional(),
-  /** What confines agents there. Null or absent if nothing does. */
+  /** Name of the sandbox that confines the peer's agents. Null or absent if there is none. */
   sandbox: z.string().max(100).nullable().optional(),
   unavailable: unavailableSchema.nullable(),
-  /** Why it cannot do tasks from GitHub. Absent if it can. */
+  /** Why the peer cannot work on GitHub tasks. Absent if it can. */
   noGitHub: causeSchema.optional(),
   /**
-   * A hash of the account whose usage limits its agents share with other peers, and the limit that applies now, if any.
-   * Absent if there is no such account.
+   * The account whose usage limits the peer's agents share with other peers: its hashed id and the active limit, if
+   * any. Absent if there is no such account.
    */
-  account: z.object({ id: z.string().max(100), limit: limitSchema.nullable() }).optional(),
-  /** It changes with every model call, so this change alone does not trigger an advert. */
+  account: z.object({ id: z.string().max(100), limit: usageLimitSchema.nullable() }).optional(),
+  /** Changes with every model call, so a change of this field alone does not trigger an advert. */
   spentToday: daySpendSchema.optional(),
   /**
-   * A hash of the peers that it is connected to, and itself. If all of them have the same one, nothing needs to be
-   * gossiped. Absent in a large mesh, and in the first version.
+   * Membership hash: covers the peer and all peers that it is connected to. If they all report the same hash, gossip is
+   * unnecessary. Absent in a large mesh and in the first release.
    */
   circle: z.string().max(16).optional(),
-  /** It passes on what people say while an agent works. Absent: an older version, which cannot store that. */
+  /** Set if the peer supports notes. Older versions omit it and cannot store notes. */
   notes: z.literal(true).optional(),
-  /** The watched repositories that it can read. Absent if there are none. */
+  /** The watched repositories that the peer can poll. Absent if there are none. */
   polls: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
   version: z.string().max(50),
-  /** By the sender's clock. Others compare it with their own, to detect clocks that are wrong. */
+  /** The sender's wall clock time. Receivers compare it with their own to detect clock skew. */
   sentAt: wallMsSchema,
   addresses: z.array(z.string().max(300)).max(16),
 });
@@ -82,34 +82,34 @@ export type Advert = z.infer<typeof advertSchema>;
 
 export const Roles = ['peer', 'client'] as const;
 
-/** One process of a peer. Two of them with one identity are told apart by when they started. */
-const runSchema = z.object({ startedAt: z.int().nonnegative(), host: z.string().max(100) });
-export type ProcessInstance = z.infer<typeof runSchema>;
+/** Identifies one process of a peer. The start time distinguishes two processes with the same identity. */
+const processInstanceSchema = z.object({ startedAt: z.int().nonnegative(), host: z.string().max(100) });
+export type ProcessInstance = z.infer<typeof processInstanceSchema>;
 
 /**
- * The first frame on every link. A client has the mesh key, but it is never an elector or worker and sends no adverts.
- * It must be valid in every protocol that its sender speaks.
+ * The first frame on every connection. A hello must be valid in every protocol version that its sender supports. A
+ * sender with the role `client` has the mesh key, but is never an elector or worker and sends no adverts.
  */
 export const helloSchema = extensible({
-  /** The lowest protocol that the sender speaks. */
+  /** The lowest protocol version that the sender supports. */
   protocol: z.int(),
-  /** Every version sends it, except the first one, which speaks only one protocol. */
+  /** Absent only from the first release, which supports a single protocol version. */
   highestProtocol: z.int().optional(),
-  /** A newer role gets neither seats nor work. */
+  /** An unknown role is treated as a client, so the sender becomes neither elector nor worker. */
   role: z.enum(Roles).or(z.string().transform(() => 'client' as const)),
   advert: advertSchema,
-  /** Of a client: the member that it belongs to. Absent: the PC has no identity yet, or it runs the first version. */
+  /** Proves which member a client belongs to. Absent if the PC has no identity yet or runs the first release. */
   voucher: voucherSchema.optional(),
   /** The sender's process. */
-  run: runSchema.optional(),
-  /** The last process with the receiver's identity that the sender has accepted. */
-  met: runSchema.optional(),
+  run: processInstanceSchema.optional(),
+  /** The last process with the receiver's identity that the sender accepted. */
+  met: processInstanceSchema.optional(),
 });
 export type Hello = z.infer<typeof helloSchema>;
 
 /**
- * The part of a hello that every version reads, for ever: these fields keep their names and meanings, whatever else
- * changes. So a peer can say who it is even if the rest of its hello is not understood.
+ * The stable subset of a hello. These fields must keep their names and meanings in all versions, so that a peer can
+ * identify itself even if the rest of its hello is not understood.
  */
 export const introductionSchema = z.object({
   protocol: z.int(),
@@ -124,13 +124,16 @@ export const introductionSchema = z.object({
     .catch({ name: null, version: null, polls: [] }),
 });
 
-/** What a peer that speaks none of this program's protocols says of itself. */
-export interface IncompatiblePeer extends Protocols {
+/** The introduction of a peer that shares no protocol version with this peer. */
+export interface IncompatiblePeer extends ProtocolRange {
   readonly role: string;
-  /** Whether it leaves watched repositories to newer programs. The first version did not, and had no `highestProtocol`. */
+  /**
+   * Whether the peer yields polling of watched repositories to newer versions. False for the first release, which sent
+   * no `highestProtocol`.
+   */
   readonly givesWay: boolean;
   readonly name: string | null;
   readonly version: string | null;
-  /** The watched repositories that it can read. */
+  /** The watched repositories that the peer can poll. */
   readonly polls: readonly string[];
 }

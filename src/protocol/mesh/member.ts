@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { bytesSchema, type Sign, type Verify } from '../record.ts';
 import { extensible, isBounded } from '../values/bounds.ts';
-import { fromBytes, toBytes } from '../values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../values/cbor.ts';
 import { type Edit, editSchema } from '../values/edits.ts';
 import { type PeerId, peerIdSchema, type WallMs, wallMsSchema } from '../values/ids.ts';
-import { greatestNumber, Limits } from '../values/limits.ts';
+import { Limits, maxAcceptedNumber } from '../values/limits.ts';
 import { nameSchema } from '../values/schemas.ts';
 
 const signatureSchema = bytesSchema.refine((bytes) => bytes.length === 64, 'not an Ed25519 signature');
@@ -15,49 +15,53 @@ const memberSchema = extensible({
   name: nameSchema,
   isMember: z.boolean(),
   edit: editSchema,
-  /** When `edit.by` said so. */
+  /** When `edit.by` made this edit. */
   at: wallMsSchema,
-  /** Of an admission: short hashes of the removals of this peer that its author knew. Older versions leave it out. */
+  /**
+   * For an admission: short hashes of the peer's removals that the author knew of and overrides. Older versions omit
+   * it.
+   */
   overrides: z.array(z.string().max(12)).max(Limits.overrides).readonly().optional(),
 });
 export type MemberBody = Readonly<z.infer<typeof memberSchema>>;
 
-/** As it is sent and stored: canonical bytes, and the signature of `edit.by`. */
+/** A member entry as sent and stored: canonical bytes, and the signature of `edit.by`. */
 export const signedMemberSchema = z.object({
   bytes: bytesSchema.refine((bytes) => bytes.length <= Limits.member, 'entry too large'),
   signature: signatureSchema,
 });
 export type SignedMember = Readonly<z.infer<typeof signedMemberSchema>>;
 
-/** An entry of the list of members, decoded. */
+/** A decoded entry of the member list. */
 export interface Member {
   readonly body: MemberBody;
   readonly signed: SignedMember;
 }
 
 export function signMember(body: MemberBody, sign: Sign): Member {
-  const bytes = toBytes(memberSchema.parse(body));
+  const bytes = encodeCbor(memberSchema.parse(body));
   return { body, signed: { bytes, signature: sign(bytes) } };
 }
 
-/** Null if the entry is damaged or forged. */
-export function openMember(signed: SignedMember, verify: Verify, now: WallMs): Member | null {
-  const value = fromBytes(signed.bytes);
-  const body = isBounded(value, greatestNumber(now)) ? memberSchema.safeParse(value).data : undefined;
+/** Decodes and verifies a member entry. Returns null if it is corrupt or forged. */
+export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs): Member | null {
+  const value = decodeCbor(signed.bytes);
+  const body = isBounded(value, maxAcceptedNumber(now)) ? memberSchema.safeParse(value).data : undefined;
   return body !== undefined && verify(body.edit.by, signed.bytes, signed.signature) ? { body, signed } : null;
 }
 
 /**
- * What a peer may do. An `unknown` one is not on the list. It may be a client of a member, and has to show that first.
+ * A peer's membership status. An `unknown` peer is not on the member list; it may be a member's client, but must prove
+ * that with a voucher.
  */
-export type Standing = 'member' | 'removed' | 'unknown';
+export type MembershipStatus = 'member' | 'removed' | 'unknown';
 
-/** When a key replaced the one before, and the signature of who did it: a member with a fault must not do it by chance. */
+/** The edit that rotated the key, signed by its author so that a faulty member cannot rotate the key by accident. */
 const keyChangeSchema = z.object({ edit: editSchema, signature: signatureSchema });
 
 /**
- * A key of the mesh. `change` is null for the first one. With the first key, everybody who has it is a member, unless the
- * list says otherwise. With a later one, only those on the list are.
+ * A mesh key. `change` is null for the initial key. Under the initial key, every key holder is a member unless the
+ * member list says otherwise. After a rotation, only listed peers are members.
  */
 export const meshKeySchema = z.object({
   key: bytesSchema.refine((key) => key.length === 32, 'not 32 bytes'),
@@ -65,18 +69,18 @@ export const meshKeySchema = z.object({
 });
 export type MeshKey = Readonly<z.infer<typeof meshKeySchema>>;
 
-const changeBytes = (key: Uint8Array, edit: Edit): Uint8Array => toBytes(['issue-mesh key', key, edit]);
+const keyChangePayload = (key: Uint8Array, edit: Edit): Uint8Array => encodeCbor(['issue-mesh key', key, edit]);
 
 export const signKey = (key: Uint8Array, edit: Edit, sign: Sign): MeshKey => ({
   key,
-  change: { edit, signature: sign(changeBytes(key, edit)) },
+  change: { edit, signature: sign(keyChangePayload(key, edit)) },
 });
 
-export const isGenuine = ({ key, change }: MeshKey, verify: Verify): boolean =>
-  change === null || verify(change.edit.by, changeBytes(key, change.edit), change.signature);
+export const isValidMeshKey = ({ key, change }: MeshKey, verify: Verify): boolean =>
+  change === null || verify(change.edit.by, keyChangePayload(key, change.edit), change.signature);
 
 /**
- * Shows that a client belongs to a member: a command on a PC without a running peer has an identity of its own, which
+ * Proves that a client belongs to a member. A CLI command on a PC without a running peer has its own identity, which
  * the PC's identity signs.
  */
 export const voucherSchema = z.object({
@@ -85,12 +89,12 @@ export const voucherSchema = z.object({
 });
 export type Voucher = Readonly<z.infer<typeof voucherSchema>>;
 
-const vouchedBytes = (client: PeerId): Uint8Array => toBytes(['issue-mesh client', client]);
+const voucherPayload = (client: PeerId): Uint8Array => encodeCbor(['issue-mesh client', client]);
 
-export const vouchFor = (client: PeerId, by: PeerId, sign: Sign): Voucher => ({
+export const createVoucher = (client: PeerId, by: PeerId, sign: Sign): Voucher => ({
   by,
-  signature: sign(vouchedBytes(client)),
+  signature: sign(voucherPayload(client)),
 });
 
-export const isVouchedFor = (client: PeerId, { by, signature }: Voucher, verify: Verify): boolean =>
-  verify(by, vouchedBytes(client), signature);
+export const isValidVoucher = (client: PeerId, { by, signature }: Voucher, verify: Verify): boolean =>
+  verify(by, voucherPayload(client), signature);

@@ -15,7 +15,7 @@ export type CommitId = Branded<string, 'CommitId'>;
 export type BlobId = Branded<string, 'BlobId'>;
 /** Identifies one attempt at a task: `<task id>/<attempt>`. */
 export type RunId = Branded<string, 'RunId'>;
-/** Identifies a PC, so that a repository given as a path is worked on where that path exists. */
+/** Identifies a PC, so that a task on a local path runs on the PC that has the path. */
 export type HostId = Branded<string, 'HostId'>;
 /** Links a local command to its reply. */
 export type CommandId = Branded<string, 'CommandId'>;
@@ -23,7 +23,7 @@ export type CommandId = Branded<string, 'CommandId'>;
 export type GenerationId = Branded<string, 'GenerationId'>;
 /** Milliseconds on the monotonic clock. Used for leases and grants. Never stored or sent. */
 export type MonoMs = Branded<number, 'MonoMs'>;
-/** Milliseconds since the epoch. Used for people, quotas and pruning, never for leases. */
+/** Milliseconds since the epoch. Used for display, quotas and pruning, never for leases. */
 export type WallMs = Branded<number, 'WallMs'>;
 
 export interface Now {
@@ -48,10 +48,10 @@ export const taskOfRun = (run: RunId): TaskId => run.slice(0, run.indexOf('/')) 
 export const monoMs = (value: number): MonoMs => value as MonoMs;
 export const wallMs = (value: number): WallMs => value as WallMs;
 
-/** Code-unit order, which is the same on every machine. Used wherever ids are sorted. */
-export const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+/** Compares by code unit, which gives the same order on every machine. Used wherever ids are sorted. */
+export const compareStrings = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** The short form shown to people. Commands accept any unambiguous prefix. */
-export const shortTask = (id: TaskId): string => id.slice(0, 8);
-/** Peer ids start with the same characters (the key type), so the short form is the end. */
-export const shortPeer = (id: PeerId): string => id.slice(-8);
+/** Shortens a task id for display. Commands accept any unambiguous prefix. */
+export const shortTaskId = (id: TaskId): string => id.slice(0, 8);
+/** Shortens a peer id for display. Uses the suffix, because all peer ids share a prefix (the key type). */
+export const shortPeerId = (id: PeerId): string => id.slice(-8);

@@ -1,8 +1,8 @@
-/** Puts an entry at the end of the map. If there are now more than `most`, removes the first one and returns it. */
-export function keepNewest<K, V>(map: Map<K, V>, key: K, value: V, most: number): readonly [K, V] | undefined {
+/** Sets an entry as the newest in the map. If the map then exceeds `maxSize`, evicts and returns the oldest entry. */
+export function setBounded<K, V>(map: Map<K, V>, key: K, value: V, maxSize: number): readonly [K, V] | undefined {
   map.delete(key);
   map.set(key, value);
-  if (map.size <= most) return undefined;
+  if (map.size <= maxSize) return undefined;
   const [oldest] = map;
   if (oldest !== undefined) map.delete(oldest[0]);
   return oldest;

@@ -1,12 +1,12 @@
 import { Limits } from './limits.ts';
 
-/** Amounts are in US dollars, rounded to a millionth, so that sums do not collect rounding errors. */
+/** Adds two USD amounts and rounds to a millionth, so that floating-point errors do not accumulate. */
 export const addUsd = (a: number, b: number): number =>
   Math.min(Limits.sumUsd, Math.round((a + b) * 1_000_000) / 1_000_000);
 
-/** What is left of a budget, or 0 if more than all of it is spent. */
-export const leftUsd = (budget: number, spent: number): number => Math.max(0, addUsd(budget, -spent));
+/** Returns the remaining budget, or 0 if it is overspent. */
+export const remainingUsd = (budget: number, spent: number): number => Math.max(0, addUsd(budget, -spent));
 
-/** `$0.75`, or `$0.75 of $2.00` */
-export const usdText = (usd: number, budgetUsd: number | null = null): string =>
-  `$${usd.toFixed(2)}${budgetUsd === null ? '' : ` of ${usdText(budgetUsd)}`}`;
+/** Formats an amount as `$0.75`, or as `$0.75 of $2.00` with a budget. */
+export const formatUsd = (usd: number, budgetUsd: number | null = null): string =>
+  `$${usd.toFixed(2)}${budgetUsd === null ? '' : ` of ${formatUsd(budgetUsd)}`}`;

@@ -1,30 +1,36 @@
-/** A specialty: `backend`, `frontend`, … or one that a person defined. */
+/** A specialty name, such as `backend`, `frontend` or a user-defined name. */
 export const specialtyPattern = /^[a-z0-9][a-z0-9-]{0,39}$/;
 
 /** The name of a PC or a mesh. Shown on terminals, so it must not contain control characters. */
 export const namePattern = /^\P{C}+$/u;
 
-/** `opus`, `claude-opus-5-6[1m]`, `anthropic/claude-opus-5.6`. No program can mistake it for an option. */
+/**
+ * A model name, such as `opus`, `claude-opus-5-6[1m]` or `anthropic/claude-opus-5.6`. It cannot start with a dash, so
+ * no CLI mistakes it for an option.
+ */
 export const modelPattern = /^[A-Za-z0-9][\w.:@/[\]-]{0,99}$/;
 export const expectedModel = 'the name of a model such as opus or gpt-6-sol, with up to 100 characters';
 
-/** What happens on GitHub that starts work on an issue. */
+/** The GitHub events that start work on an issue. */
 export const TriggerEvents = ['label', 'comment'] as const;
 
 export const Priorities = ['low', 'normal', 'high'] as const;
 export type Priority = (typeof Priorities)[number];
 
 declare const brand: unique symbol;
-/** A word that only newer programs know, in place of one of a list: see `newer.ts`. */
-export type NewerWord = string & { readonly [brand]: 'NewerWord' };
+/** An enum value that only newer versions know. See `newer.ts`. */
+export type NewerEnumValue = string & { readonly [brand]: 'NewerWord' };
 
-/** A higher one starts earlier. A newer priority counts as the usual one. */
-export const rankOf = (priority: string): number =>
-  Priorities.indexOf(Priorities.find((one) => one === priority) ?? 'normal');
+/** Returns the rank of a priority. Higher ranks start earlier. An unknown priority counts as `normal`. */
+export const priorityRank = (priority: string): number =>
+  Priorities.indexOf(Priorities.find((candidate) => candidate === priority) ?? 'normal');
 
-/** The next higher one. The highest and a newer one stay. */
-export const raised = <Given extends string>(priority: Given): Given | Priority =>
+/** Returns the next higher priority. `high` and unknown priorities are unchanged. */
+export const raisePriority = <Given extends string>(priority: Given): Given | Priority =>
   priority === 'low' ? 'normal' : priority === 'normal' ? 'high' : priority;
 
-export const shownWord = <Known extends string>(word: Known | NewerWord, known: readonly Known[]): Known | 'newer' =>
-  known.find((one) => one === word) ?? 'newer';
+/** Returns the value if it is known, otherwise `newer`. */
+export const knownOrNewer = <Known extends string>(
+  value: Known | NewerEnumValue,
+  knownValues: readonly Known[],
+): Known | 'newer' => knownValues.find((candidate) => candidate === value) ?? 'newer';

@@ -3,34 +3,34 @@ import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema } from './ids.
 import { Limits } from './limits.ts';
 import { costSchema } from './schemas.ts';
 
-const duration = z.int().positive().max(Limits.timerMs);
+const durationSchema = z.int().positive().max(Limits.timerMs);
 
-/** Finished work that a PC asks another one to review, because it lacks the agent for it. */
+/** A request to review finished work, sent by a PC that lacks the reviewing agent. */
 export const reviewRequestSchema = z.object({
   task: taskIdSchema,
-  /** The name of the agent. */
+  /** Name of the agent that should do the review. */
   agent: z.string().min(1).max(50),
-  /** The checkpoint with the work. The PC that asks has it. */
+  /** The checkpoint with the work, available from the requesting PC. */
   work: z.object({ blob: blobIdSchema, base: commitIdSchema, commit: commitIdSchema }),
   prompt: z.string().max(2 * Limits.prompt),
-  limits: z.object({ wallMs: duration, idleMs: duration, costUsd: costSchema.nullable() }),
+  limits: z.object({ wallMs: durationSchema, idleMs: durationSchema, costUsd: costSchema.nullable() }),
 });
-/** The PC that reviews adds what is left of its own budget for today, if it has one. */
+/** The reviewing PC adds `leftTodayUsd`, its remaining daily budget, if it has a budget. */
 export type ReviewRequest = z.infer<typeof reviewRequestSchema> & { readonly leftTodayUsd?: number };
 
-/** The answer has one of these every few seconds. The last one has the `end`. */
-export const reviewNewsSchema = z.object({
+/** A progress update that the reviewing PC sends every few seconds. The final update includes `end`. */
+export const reviewUpdateSchema = z.object({
   progress: z.string().max(Limits.line),
-  /** The PC that reviews. The one that asks fills it in. */
+  /** The reviewing PC. Filled in by the requester. */
   by: peerIdSchema.optional(),
   costUsd: costSchema.nullable(),
   end: z
     .object({
       /** The agent's last message. */
       said: z.string().max(Limits.prompt).nullable(),
-      /** Why it could not review the work; null if it has. */
+      /** Why the review failed, or null if it succeeded. */
       trouble: z.string().max(Limits.reason).nullable(),
     })
     .optional(),
 });
-export type ReviewNews = z.infer<typeof reviewNewsSchema>;
+export type ReviewUpdate = z.infer<typeof reviewUpdateSchema>;

@@ -3,8 +3,8 @@ import { Limits } from './limits.ts';
 import { expectedModel, modelPattern, namePattern, specialtyPattern } from './names.ts';
 
 /**
- * Schemas of simple values. The functions and patterns for these values are in other files: shell completion needs them
- * and must not wait for zod to load.
+ * Schemas of simple values. Their patterns and helper functions live in other files, because shell completion needs
+ * those without the cost of loading zod.
  */
 
 export const specialtySchema = z.string().regex(specialtyPattern);
@@ -16,8 +16,8 @@ export const modelSchema = z.string().regex(modelPattern, `${expectedModel} expe
 /** The cost of one attempt, in US dollars. */
 export const costSchema = z.number().min(0).max(Limits.attemptUsd);
 
-/** The total cost of several attempts. */
-export const sumSchema = z.number().min(0).max(Limits.sumUsd);
+/** The total cost of several attempts, in US dollars. */
+export const totalCostSchema = z.number().min(0).max(Limits.sumUsd);
 
-/** What several attempts may cost together. */
+/** A cost limit for several attempts together, in US dollars. */
 export const budgetSchema = z.number().positive().max(Limits.sumUsd);

@@ -1,22 +1,22 @@
 import type { TaskKey } from './ids.ts';
 
 /**
- * What a task answers. Two tasks with one key are the same work, so every peer must write a key in the same way. Only
- * this file knows how.
+ * A parsed task key. Two tasks with the same key are the same work, so every peer must format keys identically. Only
+ * this file knows the format.
  */
-export type KeyFacts =
+export type ParsedTaskKey =
   | { readonly type: 'prompt' }
   /** `repository`: `owner/name` in lower case. */
   | { readonly type: 'issue'; readonly repository: string; readonly number: number }
   | { readonly type: 'pull'; readonly repository: string; readonly number: number; readonly event: PullEvent };
 
-/** Something on a pull request that needs more work. `id`: a review, or the head commit that has the problem. */
+/** A pull request event that needs a follow-up. `id` identifies the review, or the head commit that has the problem. */
 export interface PullEvent {
-  readonly need: (typeof Needs)[number];
+  readonly need: (typeof FollowUpNeeds)[number];
   readonly id: string;
 }
 
-const Needs = ['review', 'checks', 'conflict'] as const;
+const FollowUpNeeds = ['review', 'checks', 'conflict'] as const;
 
 interface RepositoryName {
   readonly owner: string;
@@ -25,50 +25,52 @@ interface RepositoryName {
 
 export const promptKey = (uuid: string): TaskKey => `prompt:${uuid}` as TaskKey;
 
-/** `github:acme/widgets#7` */
+/** Builds a key such as `github:acme/widgets#7`. */
 export const issueKey = ({ owner, name }: RepositoryName, number: number): TaskKey =>
   `github:${owner}/${name}#${number}`.toLowerCase() as TaskKey;
 
-/** `github:acme/widgets!12:checks:<head commit>` */
+/** Builds a key such as `github:acme/widgets!12:checks:<head commit>`. */
 export const pullKey = (repository: RepositoryName, number: number, { need, id }: PullEvent): TaskKey =>
   `${pullKeyPrefix(repository, number)}${need}:${id}`.toLowerCase() as TaskKey;
 
-/** What the keys of all follow-ups on a pull request begin with. */
+/** Returns the common prefix of all follow-up keys of a pull request. */
 export const pullKeyPrefix = ({ owner, name }: RepositoryName, number: number): string =>
   `github:${owner}/${name}!${number}:`.toLowerCase();
 
-/** A new key for the same event: `github:acme/widgets!12:1767225600000:checks:<head commit>`. */
-export const keyAgain = (key: TaskKey, at: number): TaskKey => key.replace(/!\d+:/, `$&${at}:`) as TaskKey;
+/**
+ * Adds a timestamp to get a new key for the same event: `github:acme/widgets!12:1767225600000:checks:<head commit>`.
+ */
+export const renewKey = (key: TaskKey, at: number): TaskKey => key.replace(/!\d+:/, `$&${at}:`) as TaskKey;
 
-const gitHubKey = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
+const gitHubKeyPattern = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
 
-/** Null for a key that a newer version has made. */
-export function factsOf(key: string): KeyFacts | null {
+/** Parses a task key. Returns null for a key format of a newer version. */
+export function parseTaskKey(key: string): ParsedTaskKey | null {
   if (key.startsWith('prompt:')) return { type: 'prompt' };
-  const [, repository = '', mark, digits, word, id = ''] = gitHubKey.exec(key) ?? [];
+  const [, repository = '', separator, digits, needName, id = ''] = gitHubKeyPattern.exec(key) ?? [];
   const number = Number(digits);
-  if (mark === '#') return { type: 'issue', repository, number };
-  const need = Needs.find((one) => one === word);
+  if (separator === '#') return { type: 'issue', repository, number };
+  const need = FollowUpNeeds.find((candidate) => candidate === needName);
   return need === undefined ? null : { type: 'pull', repository, number, event: { need, id } };
 }
 
-/** The issue that the key names; null if it names something else. */
-export function issueIn(key: string): Extract<KeyFacts, { type: 'issue' }> | null {
-  const facts = factsOf(key);
-  return facts?.type === 'issue' ? facts : null;
+/** Returns the issue that the key refers to, or null for other keys. */
+export function parseIssueKey(key: string): Extract<ParsedTaskKey, { type: 'issue' }> | null {
+  const parsed = parseTaskKey(key);
+  return parsed?.type === 'issue' ? parsed : null;
 }
 
-/** The pull request that the key's follow-up works on; null for other keys. */
-export function pullIn(key: string): Extract<KeyFacts, { type: 'pull' }> | null {
-  const facts = factsOf(key);
-  return facts?.type === 'pull' ? facts : null;
+/** Returns the pull request that a follow-up key refers to, or null for other keys. */
+export function parsePullKey(key: string): Extract<ParsedTaskKey, { type: 'pull' }> | null {
+  const parsed = parseTaskKey(key);
+  return parsed?.type === 'pull' ? parsed : null;
 }
 
-/** What all keys about the same pull request begin with. */
-export const pullPrefixIn = (key: TaskKey): string => key.slice(0, key.indexOf(':', key.indexOf('!')) + 1);
+/** Extracts the prefix that all keys of the same pull request share. */
+export const extractPullKeyPrefix = (key: TaskKey): string => key.slice(0, key.indexOf(':', key.indexOf('!')) + 1);
 
-/** `acme/widgets#7` for an issue or a pull request, as GitHub writes it. Null for a prompt. */
-export function keyText(key: string): string | null {
-  const facts = factsOf(key);
-  return facts === null || facts.type === 'prompt' ? null : `${facts.repository}#${facts.number}`;
+/** Formats an issue or pull request key as GitHub does: `acme/widgets#7`. Returns null for other keys. */
+export function formatTaskKey(key: string): string | null {
+  const parsed = parseTaskKey(key);
+  return parsed === null || parsed.type === 'prompt' ? null : `${parsed.repository}#${parsed.number}`;
 }

@@ -5,13 +5,13 @@ import { type AllowList, isLoopback } from '../network/allow-list.ts';
 import { resolverAddress } from '../network/gateway.ts';
 import type { Mount } from './visible-files.ts';
 
-/** Writes the sandbox's own resolv.conf and hosts into `folder`, and mounts them over those of the system. */
-export async function nameMounts(folder: string, allowed: AllowList): Promise<readonly Mount[]> {
+/** Writes the sandbox's resolv.conf and hosts files into `folder`, and returns mounts that cover the system's files. */
+export async function createDnsMounts(folder: string, allowList: AllowList): Promise<readonly Mount[]> {
   const hosts = await readFile('/etc/hosts', 'utf8').catch(() => '');
-  const texts = { 'resolv.conf': `nameserver ${resolverAddress}\n`, hosts: hostsText(hosts, allowed) };
+  const fileContents = { 'resolv.conf': `nameserver ${resolverAddress}\n`, hosts: buildHostsFile(hosts, allowList) };
   const mounts: Mount[] = [];
-  for (const [name, text] of Object.entries(texts)) {
-    // With systemd-resolved and in WSL, resolv.conf is a link out of /etc.
+  for (const [name, text] of Object.entries(fileContents)) {
+    // With systemd-resolved and on WSL, resolv.conf is a symlink to a file outside /etc.
     const path = await realpath(join('/etc', name)).catch(() => null);
     if (path === null) continue;
     await writeFile(join(folder, name), text);
@@ -20,12 +20,17 @@ export async function nameMounts(folder: string, allowed: AllowList): Promise<re
   return mounts;
 }
 
-/** Keeps only names of this PC. An allowed name must go to the resolver, because its real address has no route here. */
-export function hostsText(hosts: string, allowed: AllowList): string {
+/**
+ * Builds the sandbox's hosts file with only loopback entries. Allowed hosts are left out so that they go to the
+ * sandbox's resolver: their real addresses have no route in the sandbox.
+ */
+export function buildHostsFile(hosts: string, allowList: AllowList): string {
   const lines = `127.0.0.1 localhost\n${hosts}\n127.0.0.1 ${hostname()}`.split('\n').flatMap((line) => {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
-    const kept = names.filter((name) => name === 'localhost' || allowed.portsOf(name.toLowerCase()).length === 0);
-    return isLoopback(address) && kept.length > 0 ? [`${address} ${kept.join(' ')}\n`] : [];
+    const localNames = names.filter(
+      (name) => name === 'localhost' || allowList.portsOf(name.toLowerCase()).length === 0,
+    );
+    return isLoopback(address) && localNames.length > 0 ? [`${address} ${localNames.join(' ')}\n`] : [];
   });
   return [...new Set(lines)].join('');
 }

@@ -6,9 +6,9 @@ import { SandboxError } from '../sandbox.ts';
 import type { Mount } from './visible-files.ts';
 
 /**
- * Where systems keep their programs. The sandbox does not contain other folders, such as /var, /srv, /home and /mnt.
+ * System folders with executables and libraries. Other folders, such as /var, /srv, /home and /mnt, are not mounted.
  */
-const programRoots = [
+const systemRoots = [
   '/usr',
   '/bin',
   '/sbin',
@@ -20,26 +20,28 @@ const programRoots = [
   '/nix/store',
   '/gnu/store',
 ];
-/** openSUSE keeps the certificates here that /etc links to. */
-const certificates = '/var/lib/ca-certificates';
-const settings = '/etc';
+/** On openSUSE, the certificates in /etc are symlinks into this folder. */
+const certificatesDir = '/var/lib/ca-certificates';
+const configDir = '/etc';
 /**
- * Where people install their own programs, with settings beside them. Only the top levels are checked, because there
- * are too many files below.
+ * Folders where users install software, often with config files. Only the top levels are scanned for restricted files,
+ * because a full scan is too slow.
  */
-const installed = ['/opt', '/usr/local'];
-const installedLevels = 3;
+const localInstallRoots = ['/opt', '/usr/local'];
+const localInstallScanDepth = 3;
 
-/** Whether the path is already mounted with the system's programs. */
-export const isOfTheSystem = (path: string): boolean =>
-  programRoots.some((root) => path === root || path.startsWith(`${root}/`));
+/** Whether the path is inside a system folder that is already mounted. */
+export const isSystemPath = (path: string): boolean =>
+  systemRoots.some((root) => path === root || path.startsWith(`${root}/`));
 
-/** The system as an agent sees it: programs and settings that every user may read, and its own temporary folders. */
+/**
+ * Returns the system mounts of a sandbox: world-readable executables and config files, and private temporary folders.
+ */
 export async function systemMounts(): Promise<readonly Mount[]> {
   const [roots, ...hidden] = await Promise.all([
-    Promise.all([...programRoots, certificates, settings].map(rootMounts)),
-    hideRestricted([settings]),
-    hideRestricted(installed, installedLevels),
+    Promise.all([...systemRoots, certificatesDir, configDir].map(rootMounts)),
+    hideRestricted([configDir]),
+    hideRestricted(localInstallRoots, localInstallScanDepth),
   ]);
   return [
     ...roots.flat(),
@@ -51,32 +53,35 @@ export async function systemMounts(): Promise<readonly Mount[]> {
 }
 
 async function rootMounts(path: string): Promise<readonly Mount[]> {
-  const found = await lstat(path).catch(() => null);
-  if (found === null) return [];
-  // On most systems, /bin is a link to usr/bin.
-  const target = found.isSymbolicLink() ? await readlink(path) : null;
+  const stats = await lstat(path).catch(() => null);
+  if (stats === null) return [];
+  // On most systems, /bin is a symlink to usr/bin.
+  const target = stats.isSymbolicLink() ? await readlink(path) : null;
   if (target !== null && !isAbsolute(target)) return [{ type: 'link', path, target }];
   return [{ type: 'read-only', path, source: await realpath(path) }];
 }
 
-/** For `find`: what not every user may read. A link has no rights of its own. */
-const restricted = [
+/**
+ * `find` expression for files and folders that are not world-readable. Skips symlinks, which have no permissions of
+ * their own.
+ */
+const restrictedExpression = [
   ...['-type', 'd', '!', '-perm', '-005', '-prune', '-print0'],
   ...['-o', '!', '-type', 'd', '!', '-type', 'l', '!', '-perm', '-004', '-print0'],
 ];
 
 /**
- * Hides what only root or a group may read, such as `shadow` and private keys. The peer may run as root, but its agents
- * see only what every user may read. Searches at most `levels` deep. There are thousands of files, so another process
- * looks at them.
+ * Returns mounts that hide everything that is not world-readable, such as `shadow` and private keys. Agents must not
+ * see these files even if the peer runs as root. Uses `find`, because there are thousands of files.
  */
-export async function hideRestricted(folders: readonly string[], levels = 1_000): Promise<readonly Mount[]> {
-  const there = folders.filter((folder) => existsSync(folder));
-  if (there.length === 0) return [];
-  // `-H`: some people keep /opt on another disk, and link to it.
-  const args = ['-H', ...there, '-mindepth', '1', '-maxdepth', `${levels}`, ...restricted];
+export async function hideRestricted(folders: readonly string[], maxDepth = 1_000): Promise<readonly Mount[]> {
+  const existingFolders = folders.filter((folder) => existsSync(folder));
+  if (existingFolders.length === 0) return [];
+  // `-H`: /opt may be a symlink to another disk.
+  const args = ['-H', ...existingFolders, '-mindepth', '1', '-maxdepth', `${maxDepth}`, ...restrictedExpression];
   const { exitCode, errno, stdout, reason } = await run('find', args);
-  // The exit code is also 1 if a file was removed meanwhile. A `find` that lacks one of these options prints nothing.
+  // Exit code 1 with output means that a file vanished during the scan. A `find` that lacks one of the options prints
+  // nothing.
   if (exitCode !== 0 && (exitCode !== 1 || stdout === '')) {
     const fix = errno === 'ENOENT' ? '; install findutils' : '';
     throw new SandboxError(
@@ -84,9 +89,9 @@ export async function hideRestricted(folders: readonly string[], levels = 1_000)
     );
   }
   const paths = stdout.split('\0').filter((path) => path !== '');
-  const found = await Promise.all(paths.map((path) => lstat(path).catch(() => null)));
+  const stats = await Promise.all(paths.map((path) => lstat(path).catch(() => null)));
   return paths.flatMap((path, i): readonly Mount[] => {
-    const isFolder = found[i]?.isDirectory();
+    const isFolder = stats[i]?.isDirectory();
     return isFolder === undefined ? [] : [{ type: isFolder ? 'empty' : 'masked', path }];
   });
 }

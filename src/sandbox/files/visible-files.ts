@@ -1,13 +1,13 @@
 import { realpath } from 'node:fs/promises';
 import { SandboxError } from '../sandbox.ts';
 
-/** What the sandbox shows at a path. */
+/** One mount in the sandbox's file system. */
 export type Mount =
   | {
       readonly type: 'read-only' | 'writable';
       readonly path: string;
       readonly source: string;
-      /** Outside of the sandbox, links lead from the path to the source. */
+      /** Set if `path` resolves to `source` through symlinks on the host. */
       readonly isLinked?: true;
     }
   | { readonly type: 'link'; readonly path: string; readonly target: string }
@@ -17,47 +17,47 @@ export type Mount =
   | { readonly type: 'masked'; readonly path: string }
   | { readonly type: 'proc' | 'dev'; readonly path: string };
 
-/** What an agent sees of this PC's files, besides the system's: all others are hidden from it. */
-interface Visible {
-  /** The person's home. Agents see `ownHome` in its place. */
-  readonly personHome: string;
-  readonly ownHome: string;
-  /** The peer's state folder. It is hidden, wherever it is. */
+/** The host files that an agent can see in addition to the system files. Everything else is hidden. */
+interface VisibleFilesOptions {
+  /** The user's home folder. Agents see `sandboxHome` in its place. */
+  readonly userHome: string;
+  readonly sandboxHome: string;
+  /** The peer's state folder, which is always hidden. */
   readonly peerHome: string;
   readonly readable: readonly string[];
   readonly writable: readonly string[];
 }
 
-export const visibleFiles = async (files: Visible): Promise<readonly Mount[]> => [
-  ...(await namesOf(files.peerHome)).map((path): Mount => ({ type: 'empty', path })),
-  ...(await namesOf(files.personHome)).map((path): Mount => ({ type: 'writable', path, source: files.ownHome })),
-  ...(await Promise.all(files.readable.map((path) => bound('read-only', path)))).flat(),
-  ...(await Promise.all(files.writable.map((path) => bound('writable', path)))).flat(),
+export const visibleFileMounts = async (files: VisibleFilesOptions): Promise<readonly Mount[]> => [
+  ...(await pathAliases(files.peerHome)).map((path): Mount => ({ type: 'empty', path })),
+  ...(await pathAliases(files.userHome)).map((path): Mount => ({ type: 'writable', path, source: files.sandboxHome })),
+  ...(await Promise.all(files.readable.map((path) => bindMounts('read-only', path)))).flat(),
+  ...(await Promise.all(files.writable.map((path) => bindMounts('writable', path)))).flat(),
 ];
 
-/** The paths of this PC that the mounts show. */
-export const sourcesOf = (mounts: readonly Mount[]): readonly string[] =>
+/** Returns the host paths that the mounts expose. */
+export const mountSources = (mounts: readonly Mount[]): readonly string[] =>
   mounts.flatMap((mount) => ('source' in mount ? [mount.source] : []));
 
-export const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
+export const isWithin = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
 
-export const realOf = (path: string): Promise<string> => realpath(path).catch(() => path);
-const namesOf = async (path: string): Promise<readonly string[]> => [...new Set([await realOf(path), path])];
+export const tryRealpath = (path: string): Promise<string> => realpath(path).catch(() => path);
+const pathAliases = async (path: string): Promise<readonly string[]> => [...new Set([await tryRealpath(path), path])];
 
 /**
- * Returns bubblewrap's arguments. Parents come before their children. If two mounts have the same path, the later one
+ * Converts mounts to bubblewrap arguments, parents before children. If two mounts have the same path, the later mount
  * wins.
  */
 export function mountArgs(mounts: readonly Mount[]): readonly string[] {
   const sorted = mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
-  return sorted.filter((mount) => !isLinkInSight(mount, sorted)).flatMap(argsOf);
+  return sorted.filter((mount) => !isVisibleSymlink(mount, sorted)).flatMap(toBubblewrapArgs);
 }
 
 /**
- * Whether the link to the source is in a folder that is mounted as it is. bubblewrap 0.12 mounts nothing on a link, and
- * the link leads to the source anyway, which has a mount of its own.
+ * Whether the mount's path is a symlink inside a folder that is mounted at its host path. Such a mount is skipped:
+ * bubblewrap 0.12 cannot mount over a symlink, and the symlink already leads to the separately mounted source.
  */
-function isLinkInSight(mount: Mount, sorted: readonly Mount[]): boolean {
+function isVisibleSymlink(mount: Mount, sorted: readonly Mount[]): boolean {
   if (!('isLinked' in mount)) return false;
   const folder = sorted.findLast(({ path }) => mount.path.startsWith(path === '/' ? path : `${path}/`));
   return folder !== undefined && 'source' in folder && folder.source === folder.path;
@@ -65,7 +65,7 @@ function isLinkInSight(mount: Mount, sorted: readonly Mount[]): boolean {
 
 const depthOf = (path: string): number => path.split('/').filter((part) => part !== '').length;
 
-function argsOf(mount: Mount): readonly string[] {
+function toBubblewrapArgs(mount: Mount): readonly string[] {
   switch (mount.type) {
     case 'read-only':
       return ['--ro-bind', mount.source, mount.path];
@@ -85,13 +85,13 @@ function argsOf(mount: Mount): readonly string[] {
 }
 
 /**
- * Mounts `path` at its real path and, if that differs, also at the given path.
+ * Returns bind mounts for `path`, at its real path and, if that differs, also at the given path.
  * @throws SandboxError if the path does not exist.
  */
-export async function bound(type: 'read-only' | 'writable', path: string): Promise<readonly Mount[]> {
+export async function bindMounts(type: 'read-only' | 'writable', path: string): Promise<readonly Mount[]> {
   const source = await realpath(path).catch((error: Error) => {
     throw new SandboxError(`the sandbox needs ${path}, which cannot be read: ${error.message}`);
   });
-  const real = { type, path: source, source };
-  return path === source ? [real] : [real, { type, path, source, isLinked: true }];
+  const realMount = { type, path: source, source };
+  return path === source ? [realMount] : [realMount, { type, path, source, isLinked: true }];
 }

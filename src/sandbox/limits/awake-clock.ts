@@ -1,16 +1,19 @@
-/** If nobody has looked for this long, the PC has slept, or Ctrl-Z has stopped the peer. */
-const asleepMs = 10_000;
+/** A gap this long between two ticks means that the PC slept or that Ctrl-Z suspended the peer. */
+const sleepGapMs = 10_000;
 
-/** The time in which this process could work, as long as `look` is called every second. On a Mac, other clocks go on. */
+/**
+ * Measures elapsed time, excluding sleep and suspension. Call `tick` every second. On macOS, the other clocks keep
+ * running during sleep.
+ */
 export class AwakeClock {
-  #ms = 0;
-  #lookedAt = performance.now();
+  #awakeMs = 0;
+  #lastTickAt = performance.now();
 
-  /** Returns the time since the clock was made, in milliseconds. */
-  look(): number {
+  /** Returns the awake time since the clock was created, in milliseconds. */
+  tick(): number {
     const now = performance.now();
-    if (now - this.#lookedAt < asleepMs) this.#ms += now - this.#lookedAt;
-    this.#lookedAt = now;
-    return this.#ms;
+    if (now - this.#lastTickAt < sleepGapMs) this.#awakeMs += now - this.#lastTickAt;
+    this.#lastTickAt = now;
+    return this.#awakeMs;
   }
 }

@@ -1,97 +1,106 @@
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { ProcessTree } from '../processes/process-tree.ts';
-import { signal } from '../processes/processes.ts';
-import { excessIn, isShort, isToBlame, limitNewTasks, mostTasks, type ProcessLimits } from './limits.ts';
-import { type MemoryKills, memoryOfPc, type ProcessUsage, usageOf } from './usage.ts';
+import { sendSignal } from '../processes/processes.ts';
+import {
+  findViolation,
+  hardTaskLimit,
+  isCausingShortage,
+  isLowOnMemory,
+  limitNewTasks,
+  type ProcessLimits,
+} from './limits.ts';
+import { type MemoryKills, type ProcessUsage, readProcessUsage, readSystemMemory } from './usage.ts';
 
-/** How often to look at the PC's memory. A program can fill several GiB in a second. */
-const lookEveryMs = 250;
+/** How often to check the PC's memory. A process can allocate several GiB per second. */
+const memoryCheckIntervalMs = 250;
 
 /**
- * If memory runs out, the kernel kills a program with a high value first. So it takes one of the agent's, and not the
- * person's browser: 500 is worth half of the PC's memory.
+ * Makes the OOM killer prefer the agent's processes over the user's, such as a browser. A score of 500 counts like
+ * using half of the PC's memory.
  */
-const sacrifice = '500';
+const agentOomScore = '500';
 
-/** Watches everything that one command has started, and ends what goes beyond the limits. */
-export class LimitWatch {
+/** Monitors the process tree of one command and kills processes that exceed the limits. */
+export class LimitMonitor {
   readonly #tree: ProcessTree;
   readonly #limits: ProcessLimits;
-  readonly #endAll: () => void;
+  readonly #killAll: () => void;
   readonly #readKills: () => MemoryKills;
   #kills: MemoryKills;
-  #programs: readonly ProcessUsage[] = [];
-  /** The program that was told to end. Its memory is free once it has gone. */
-  #ended: number | null = null;
-  #isOver = false;
-  /** Whether the system has killed the last program because the whole PC was out of memory. */
+  #usages: readonly ProcessUsage[] = [];
+  /** The process that was last sent SIGKILL. Its memory is not freed until it has exited. */
+  #killedPid: number | null = null;
+  #hasKilledAll = false;
+  /**
+   * Whether the last OOM kill happened because the whole PC was out of memory, rather than because of a cgroup limit.
+   */
   #isOutOfMemory = false;
 
-  constructor(tree: ProcessTree, limits: ProcessLimits, endAll: () => void, readKills: () => MemoryKills) {
+  constructor(tree: ProcessTree, limits: ProcessLimits, killAll: () => void, readKills: () => MemoryKills) {
     this.#tree = tree;
     this.#limits = limits;
-    this.#endAll = endAll;
+    this.#killAll = killAll;
     this.#readKills = readKills;
     this.#kills = readKills();
     setInterval(() => {
-      const pc = memoryOfPc();
-      if (pc !== null && isShort(pc)) this.look();
-    }, lookEveryMs);
+      const memory = readSystemMemory();
+      if (memory !== null && isLowOnMemory(memory)) this.check();
+    }, memoryCheckIntervalMs);
   }
 
-  /** Starts the command, with what the kernel passes on from a process to those that it starts. */
+  /** Starts the command with a process limit and an OOM score, which its child processes inherit. */
   launch(start: () => ChildProcess): ChildProcess {
-    limitNewTasks(mostTasks(this.#limits));
-    const before = setOomScore(sacrifice);
+    limitNewTasks(hardTaskLimit(this.#limits));
+    const previousScore = setOomScore(agentOomScore);
     try {
       return start();
     } finally {
-      if (before !== null) setOomScore(before);
+      if (previousScore !== null) setOomScore(previousScore);
     }
   }
 
-  look(): void {
-    if (this.#isOver) return;
-    this.#noteKills();
-    const members = this.#tree.scan();
-    this.#programs = members.map(usageOf).filter((usage) => usage !== null);
-    if (this.#ended !== null && members.includes(this.#ended)) return;
-    const excess = excessIn(this.#programs, memoryOfPc(), this.#limits);
-    if (excess === null) return;
-    console.error(`[mesh] ${excess.why}`);
+  check(): void {
+    if (this.#hasKilledAll) return;
+    this.#recordKills();
+    const pids = this.#tree.scan();
+    this.#usages = pids.map(readProcessUsage).filter((usage) => usage !== null);
+    if (this.#killedPid !== null && pids.includes(this.#killedPid)) return;
+    const violation = findViolation(this.#usages, readSystemMemory(), this.#limits);
+    if (violation === null) return;
+    console.error(`[mesh] ${violation.why}`);
     this.#isOutOfMemory = false;
-    this.#ended = excess.pid;
-    if (excess.pid !== null) return signal(excess.pid, 'SIGKILL');
-    this.#isOver = true;
-    this.#endAll();
+    this.#killedPid = violation.pid;
+    if (violation.pid !== null) return sendSignal(violation.pid, 'SIGKILL');
+    this.#hasKilledAll = true;
+    this.#killAll();
   }
 
-  /** Whether the system has killed programs for lack of memory, although the command needs little. */
-  isCasualty(): boolean {
-    const pc = memoryOfPc();
-    this.#noteKills();
-    return pc !== null && this.#isOutOfMemory && !isToBlame(this.#programs, pc);
+  /** Whether the OOM killer struck because the PC was out of memory, although this command used little. */
+  isOomVictim(): boolean {
+    const memory = readSystemMemory();
+    this.#recordKills();
+    return memory !== null && this.#isOutOfMemory && !isCausingShortage(this.#usages, memory);
   }
 
-  #noteKills(): void {
+  #recordKills(): void {
     const kills = this.#readKills();
-    // A limit is counted before the program is killed that has reached it. So keep the old counts until then.
+    // The kernel counts a reached limit before it kills a process, so keep the old counts until a kill appears.
     if (kills.killed === this.#kills.killed) return;
     this.#isOutOfMemory = kills.limitsReached === this.#kills.limitsReached;
     this.#kills = kills;
-    const why = this.#isOutOfMemory ? 'this PC was out of memory' : 'a memory limit was reached';
-    console.error(`[mesh] ${why}, and the system has ended a program`);
+    const reason = this.#isOutOfMemory ? 'this PC was out of memory' : 'a memory limit was reached';
+    console.error(`[mesh] ${reason}, and the system has ended a program`);
   }
 }
 
-/** Returns the value before; null on other systems than Linux. */
+/** Sets this process's OOM score and returns the previous value. Returns null on failure, such as outside Linux. */
 function setOomScore(value: string): string | null {
   const path = '/proc/self/oom_score_adj';
   try {
-    const before = readFileSync(path, 'latin1');
+    const previousScore = readFileSync(path, 'latin1');
     writeFileSync(path, value);
-    return before;
+    return previousScore;
   } catch {
     return null;
   }

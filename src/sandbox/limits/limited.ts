@@ -1,32 +1,32 @@
-import { LastLines } from '../../base/lines.ts';
+import { TailBuffer } from '../../base/lines.ts';
 import { spawn } from '../../base/supervisor.ts';
-import { PcTrouble } from '../pc-trouble.ts';
-import type { Exit } from '../processes/exit.ts';
+import { HostFaultError } from '../pc-trouble.ts';
+import type { CommandExit } from '../processes/exit.ts';
 import { type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
 import { AwakeClock } from './awake-clock.ts';
 
 export interface TimeLimits {
   readonly wallMs: number;
-  /** The longest time without a line of output. */
+  /** Maximum time without a line of output. */
   readonly idleMs: number;
 }
 
 export type LimitedExit =
-  | Exit
+  | CommandExit
   | { readonly type: 'interrupted' }
   | { readonly type: 'over-time' }
   | { readonly type: 'silent' };
 
-/** What Node 22 says at each start, because the sandbox names a proxy. */
-const proxyWarning = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;
+/** Matches the warning that Node 22 prints at every start because the sandbox sets proxy variables. */
+const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;
 
 /**
- * Runs a command under supervision until it ends, it reaches a limit, or `signal` aborts. When this resolves, none of
- * the command's processes is left. After each line, `isProgress` says whether the line shows progress and not only that
- * the command is alive. `isActive` is asked every second for progress that the command does not print.
- * @throws PcTrouble if the system has ended the command because other programs have used up the memory.
+ * Runs a supervised command until it exits, reaches a time limit or is aborted. When this resolves, all its processes
+ * are gone. `isProgress` is called after each line and returns whether the line resets the idle timer. `isActive` is
+ * polled every second for progress that produces no output.
+ * @throws HostFaultError if the OOM killer ended the command because other processes used up the memory.
  */
-export async function runLimited(
+export async function runWithTimeLimits(
   command: SupervisedCommand,
   limits: TimeLimits,
   signal: AbortSignal,
@@ -35,54 +35,57 @@ export async function runLimited(
   isActive: () => boolean = () => false,
 ): Promise<LimitedExit> {
   if (signal.aborted) return { type: 'interrupted' };
-  let stoppedBy: LimitedExit | null = null;
+  let forcedExit: LimitedExit | null = null;
   const clock = new AwakeClock();
-  let progressMs = 0;
-  const run = await supervise(command, (line, stream) => {
-    if (stream === 'stderr' && proxyWarning.test(line)) return;
+  let lastProgressMs = 0;
+  const supervised = await supervise(command, (line, stream) => {
+    if (stream === 'stderr' && proxyWarningPattern.test(line)) return;
     onLine(line, stream);
-    if (isProgress()) progressMs = clock.look();
+    if (isProgress()) lastProgressMs = clock.tick();
   });
-  const end = (why: LimitedExit): void => {
-    stoppedBy ??= why;
-    spawn('ending a program', () => run.kill());
+  const kill = (reason: LimitedExit): void => {
+    forcedExit ??= reason;
+    spawn('ending a program', () => supervised.kill());
   };
-  const onAbort = (): void => end({ type: 'interrupted' });
+  const onAbort = (): void => kill({ type: 'interrupted' });
   signal.addEventListener('abort', onAbort);
   if (signal.aborted) onAbort();
-  const watch = setInterval(
+  const timer = setInterval(
     () => {
-      const ranMs = clock.look();
-      if (isActive()) progressMs = ranMs;
-      if (ranMs >= limits.wallMs) end({ type: 'over-time' });
-      if (ranMs - progressMs >= limits.idleMs) end({ type: 'silent' });
+      const ranMs = clock.tick();
+      if (isActive()) lastProgressMs = ranMs;
+      if (ranMs >= limits.wallMs) kill({ type: 'over-time' });
+      if (ranMs - lastProgressMs >= limits.idleMs) kill({ type: 'silent' });
     },
     Math.min(limits.idleMs / 4, limits.wallMs / 4, 1_000),
   );
   try {
-    const exit = await run.done;
-    if (stoppedBy === null && exit.type === 'exited' && exit.isCasualty === true)
-      throw new PcTrouble({ code: 'memory-full' }, 'this PC was out of memory, and its system has ended the command');
-    return stoppedBy ?? exit;
+    const exit = await supervised.done;
+    if (forcedExit === null && exit.type === 'exited' && exit.isCasualty === true)
+      throw new HostFaultError(
+        { code: 'memory-full' },
+        'this PC was out of memory, and its system has ended the command',
+      );
+    return forcedExit ?? exit;
   } finally {
-    clearInterval(watch);
+    clearInterval(timer);
     signal.removeEventListener('abort', onAbort);
   }
 }
 
-/** The end of what an agent's program says on standard error. */
-export const newStderrTail = (): LastLines => new LastLines(5, 300);
+/** Creates a buffer for the last lines of an agent CLI's stderr. */
+export const createStderrTail = (): TailBuffer => new TailBuffer(5, 300);
 
-/** Words that follow the reason of a failure. */
-export const lastOutput = (lines: readonly string[]): string =>
+/** Formats the last output lines as a suffix for a failure reason. */
+export const formatLastOutput = (lines: readonly string[]): string =>
   lines.length === 0 ? '' : `; its last output: ${lines.join(' | ')}`;
 
-/** Which limit was reached, in words that follow the name of the command. */
-export const cutShort = (by: 'over-time' | 'silent', limits: TimeLimits): string =>
-  by === 'over-time'
-    ? `was stopped after ${inWords(limits.wallMs)}, the task's time limit`
-    : `was stopped after ${inWords(limits.idleMs)} without output`;
+/** Describes which time limit was reached, as a phrase that follows the command name. */
+export const describeTimeout = (limitType: 'over-time' | 'silent', limits: TimeLimits): string =>
+  limitType === 'over-time'
+    ? `was stopped after ${formatElapsed(limits.wallMs)}, the task's time limit`
+    : `was stopped after ${formatElapsed(limits.idleMs)} without output`;
 
-/** Formats an elapsed time for people. */
-export const inWords = (ms: number): string =>
+/** Formats an elapsed time for display, such as `3 min` or `1.5 s`. */
+export const formatElapsed = (ms: number): string =>
   ms >= 120_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 100) / 10} s`;

@@ -1,64 +1,65 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { run } from '../../base/run.ts';
-import { mostTasks, type ProcessLimits } from './limits.ts';
-import { groupIn } from './usage.ts';
+import { hardTaskLimit, type ProcessLimits } from './limits.ts';
+import { parseCgroup } from './usage.ts';
 
-/** Names where the systemd of this user listens. It may be missing, for example after `su`. */
-const placeVariable = 'XDG_RUNTIME_DIR';
+/** Locates the socket of the user's systemd instance. May be unset, for example after `su`. */
+const runtimeDirVariable = 'XDG_RUNTIME_DIR';
 
 /**
- * Version 254 and later may replace `$NAME` in the command. Version 253 and later end everything in a scope if memory
- * runs out there.
+ * Extra `systemd-run` options to try, newest systemd first. Version 254 and later may expand `$NAME` in the command.
+ * Version 253 and later stop the whole scope after an OOM kill.
  */
-const choices: readonly (readonly string[])[] = [
+const optionVariants: readonly (readonly string[])[] = [
   ['--expand-environment=no', '--property=OOMPolicy=continue'],
   ['--property=OOMPolicy=continue'],
   [],
 ];
 
-export interface Scope {
-  /** Comes before the command's own line. */
+export interface SystemdScope {
+  /** Command line prefix that runs a command in the scope. */
   readonly line: readonly string[];
-  /** What the beginning of the line needs, in the environment. The command gets its own values again. */
+  /** Environment variables that `systemd-run` needs. The command gets its original values back. */
   readonly env: Readonly<Record<string, string>>;
-  /** The cgroup that contains all scopes of agents. Unlike theirs, it stays when their last process ends. */
+  /** The cgroup that contains all agent scopes. Unlike a scope's cgroup, it remains after the last process exits. */
   readonly slice: string;
 }
 
 /**
- * A scope of systemd, in which the kernel enforces the limits. If the PC runs out of memory, systemd may also end a whole
- * scope: without one of its own, the agent would take the terminal or the peer with it. Null if the peer itself does not
- * run under the systemd of this user, which may end when the person logs out, and its scopes with it.
- * `ownEnv` is the command's environment.
+ * Prepares a systemd scope in which the kernel enforces the limits. Under memory pressure systemd may kill a whole
+ * scope, so an agent without its own scope could take down the terminal or the peer. Returns null if the peer does not
+ * run under the user's systemd instance, which may stop at logout and take its scopes with it.
  */
-export async function scopeFor(
+export async function prepareSystemdScope(
   limits: ProcessLimits,
-  ownEnv: Readonly<Record<string, string>>,
-  groupFile = '/proc/self/cgroup',
-): Promise<Scope | null> {
-  const groups = await readFile(groupFile, 'utf8').catch(() => '');
-  if (!/\/user@\d+\.service\//.test(groups)) return null;
-  const place = process.env[placeVariable] || `/run/user/${process.getuid?.()}`;
+  commandEnv: Readonly<Record<string, string>>,
+  cgroupFile = '/proc/self/cgroup',
+): Promise<SystemdScope | null> {
+  const cgroups = await readFile(cgroupFile, 'utf8').catch(() => '');
+  if (!/\/user@\d+\.service\//.test(cgroups)) return null;
+  const runtimeDir = process.env[runtimeDirVariable] || `/run/user/${process.getuid?.()}`;
   const { memoryBytes } = limits;
   const args = [
     ...['--user', '--scope', '--quiet', '--collect', '--description=An agent of issue-mesh'],
-    `--property=TasksMax=${mostTasks(limits)}`,
+    `--property=TasksMax=${hardTaskLimit(limits)}`,
     ...(memoryBytes === null ? [] : [`--property=MemoryMax=${memoryBytes}`]),
   ];
-  const env = { [placeVariable]: place };
-  for (const more of choices) {
-    const start = [...args, ...more, '--'];
-    const trial = await run('systemd-run', [...start, 'cat', '/proc/self/cgroup'], { env: { ...process.env, ...env } });
+  const env = { [runtimeDirVariable]: runtimeDir };
+  for (const extraOptions of optionVariants) {
+    const scopeArgs = [...args, ...extraOptions, '--'];
+    const trial = await run('systemd-run', [...scopeArgs, 'cat', '/proc/self/cgroup'], {
+      env: { ...process.env, ...env },
+    });
     if (trial.failed) continue;
-    const slice = dirname(groupIn(trial.stdout));
-    return { line: ['systemd-run', ...start, ...withOwnPlace(ownEnv[placeVariable])], env, slice };
+    const slice = dirname(parseCgroup(trial.stdout));
+    return { line: ['systemd-run', ...scopeArgs, ...restoreRuntimeDir(commandEnv[runtimeDirVariable])], env, slice };
   }
   return null;
 }
 
-/** Starts the rest of the line with the command's own value: `systemd-run` needs another one. */
-const withOwnPlace = (own: string | undefined): readonly string[] =>
-  own === undefined
-    ? ['/bin/sh', '-c', `unset ${placeVariable}; exec "$@"`, 'sh']
-    : ['/bin/sh', '-c', `${placeVariable}=$1; shift; exec "$@"`, 'sh', own];
+/** Returns a prefix that restores the command's own XDG_RUNTIME_DIR after `systemd-run` has used another value. */
+const restoreRuntimeDir = (originalValue: string | undefined): readonly string[] =>
+  originalValue === undefined
+    ? ['/bin/sh', '-c', `unset ${runtimeDirVariable}; exec "$@"`, 'sh']
+    : ['/bin/sh', '-c', `${runtimeDirVariable}=$1; shift; exec "$@"`, 'sh', originalValue];

@@ -4,61 +4,61 @@ import { readOrNull } from '../processes/processes.ts';
 export interface ProcessUsage {
   readonly pid: number;
   readonly parent: number;
-  /** It chooses its own name, in up to 15 characters. */
+  /** Chosen by the process itself, up to 15 characters. */
   readonly name: string;
   readonly user: number;
-  /** The process and its threads: the kernel counts both. */
+  /** Number of threads, including the main thread. The kernel counts each as a task. */
   readonly tasks: number;
-  /** Also what is swapped out, but not files that it only reads. */
+  /** Anonymous memory, including swap. Excludes file-backed pages. */
   readonly memoryBytes: number;
 }
 
-export interface PcMemory {
+export interface SystemMemory {
   readonly totalBytes: number;
-  /** What programs can get without swapping. */
+  /** Memory available without swapping. */
   readonly availableBytes: number;
   readonly swapBytes: number;
   readonly freeSwapBytes: number;
 }
 
-/** Null if the process has exited. Only Linux tells. */
-export function usageOf(pid: number): ProcessUsage | null {
+/** Reads a process's usage from /proc. Returns null if the process has exited or the system is not Linux. */
+export function readProcessUsage(pid: number): ProcessUsage | null {
   const status = readOrNull(`/proc/${pid}/status`);
   if (status === null) return null;
   return {
     pid,
-    parent: numberIn(status, 'PPid'),
+    parent: parseField(status, 'PPid'),
     name: (/^Name:\t(.*)/m.exec(status)?.[1] ?? '').replaceAll(/[^\x20-\x7e]/g, '?'),
-    user: numberIn(status, 'Uid'),
-    tasks: numberIn(status, 'Threads'),
-    memoryBytes: 1024 * (numberIn(status, 'RssAnon') + numberIn(status, 'VmSwap')),
+    user: parseField(status, 'Uid'),
+    tasks: parseField(status, 'Threads'),
+    memoryBytes: 1024 * (parseField(status, 'RssAnon') + parseField(status, 'VmSwap')),
   };
 }
 
 /**
- * Like `memoryBytes`, but memory that several processes share is divided between them. Takes longer to find out, up to
- * some milliseconds.
+ * Returns the proportional memory (PSS), which divides shared pages between their processes. Slower than `memoryBytes`:
+ * up to several milliseconds.
  */
-export function ownMemoryOf({ pid, memoryBytes }: ProcessUsage): number {
+export function readProportionalMemory({ pid, memoryBytes }: ProcessUsage): number {
   const rollup = readOrNull(`/proc/${pid}/smaps_rollup`);
   if (rollup === null || !rollup.includes('Pss_Anon:')) return memoryBytes;
-  return 1024 * (numberIn(rollup, 'Pss_Anon') + numberIn(rollup, 'SwapPss'));
+  return 1024 * (parseField(rollup, 'Pss_Anon') + parseField(rollup, 'SwapPss'));
 }
 
-export const tasksOfUser = (user: number): number =>
+export const countUserTasks = (user: number): number =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
-    .map((name) => usageOf(Number(name)))
+    .map((name) => readProcessUsage(Number(name)))
     .reduce((sum, usage) => sum + (usage?.user === user ? usage.tasks : 0), 0);
 
-/** Null on systems that do not tell. */
-export function memoryOfPc(): PcMemory | null {
+/** Returns null on systems without /proc/meminfo. */
+export function readSystemMemory(): SystemMemory | null {
   const info = readOrNull('/proc/meminfo');
   if (info === null) return null;
-  const bytes = (name: string): number => 1024 * numberIn(info, name);
-  // ZFS has a cache of its own, which shrinks when programs need memory.
+  const bytes = (name: string): number => 1024 * parseField(info, name);
+  // Count the ZFS cache (ARC) as available: it shrinks when processes need memory.
   const zfs = readOrNull('/proc/spl/kstat/zfs/arcstats') ?? '';
-  const cacheBytes = Math.max(0, numberIn(zfs, 'size +\\d+') - numberIn(zfs, 'c_min +\\d+'));
+  const cacheBytes = Math.max(0, parseField(zfs, 'size +\\d+') - parseField(zfs, 'c_min +\\d+'));
   return {
     totalBytes: bytes('MemTotal'),
     availableBytes: bytes('MemAvailable') + cacheBytes,
@@ -67,27 +67,30 @@ export function memoryOfPc(): PcMemory | null {
   };
 }
 
-/** What the system has counted since its start. */
+/** Out-of-memory counters since boot. */
 export interface MemoryKills {
-  /** Programs that it has killed to free memory. */
+  /** Processes that the OOM killer has killed. */
   readonly killed: number;
-  /** How often a cgroup needed more memory than its own limit allows. */
+  /** How often a cgroup hit its memory limit. */
   readonly limitsReached: number;
 }
 
 /**
- * The system has one count for all killed programs, whether the PC was out of memory or only a cgroup at its limit. So
- * this also reads how often a limit was reached in `group` and in those below it. The system counts that before it kills
- * a program, so it is read last.
+ * Reads the OOM counters. The global kill count does not tell whether the PC ran out of memory or a cgroup hit its
+ * limit, so this also reads the limit count of `cgroup` and its descendants. The kernel increments that count before it
+ * kills, so it is read last.
  */
-export function memoryKillsIn(group: string): MemoryKills {
-  const killed = numberIn(readOrNull('/proc/vmstat') ?? '', 'oom_kill');
-  return { killed, limitsReached: numberIn(readOrNull(`/sys/fs/cgroup${group}/memory.events`) ?? '', 'oom') };
+export function readMemoryKills(cgroup: string): MemoryKills {
+  const killed = parseField(readOrNull('/proc/vmstat') ?? '', 'oom_kill');
+  return { killed, limitsReached: parseField(readOrNull(`/sys/fs/cgroup${cgroup}/memory.events`) ?? '', 'oom') };
 }
 
-/** The cgroup of a process, such as `/user.slice/user-1000.slice/…`, from its file `/proc/<pid>/cgroup`. */
-export const groupIn = (groups: string): string => /^0::(.*)$/m.exec(groups)?.[1] ?? '/';
+/** Parses the cgroup path, such as `/user.slice/user-1000.slice/…`, from the content of `/proc/<pid>/cgroup`. */
+export const parseCgroup = (text: string): string => /^0::(.*)$/m.exec(text)?.[1] ?? '/';
 
-/** The number after a name at the beginning of a line. The name is a pattern. */
-const numberIn = (text: string, name: string): number =>
+/**
+ * Parses the number after a field name at the start of a line. `name` is a regex fragment. Returns 0 if there is no
+ * match.
+ */
+const parseField = (text: string, name: string): number =>
   Number(new RegExp(`^${name}:?\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0);

@@ -1,55 +1,56 @@
 import ipaddr from 'ipaddr.js';
 
-export interface Target {
-  /** A name in lower case, or an address without brackets. */
+export interface NetworkTarget {
+  /** A lowercase host name, or an IP address without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
 /**
- * `named`: a person or an executor named this exact machine, so it may be anywhere. `public`: allowed only if it is on
- * the public internet. `registry`: one of the person's own, which may be anywhere, also behind their proxy.
+ * How a target is allowed. `named`: the user or an executor listed this exact machine, so any address is allowed.
+ * `public`: only public internet addresses are allowed. `registry`: one of the user's registries, at any address, also
+ * behind the user's proxy.
  */
 export type Permit = 'named' | 'public' | 'registry';
 
-interface Entry {
+interface AllowListEntry {
   readonly host: string;
-  /** `*.host` matches all names below `host`, but not `host` itself. */
+  /** `*.host` matches all subdomains of `host`, but not `host` itself. */
   readonly isWildcard: boolean;
-  /** Null for the usual ports, 80 and 443. */
+  /** Null means the default ports, 80 and 443. */
   readonly port: number | null;
 }
 
-export const usualPorts: readonly number[] = [80, 443];
+export const defaultPorts: readonly number[] = [80, 443];
 
 /**
- * Where an agent may connect to. Entries are `host` or `*.host`, each with or without `:port`. Everything else is
- * refused.
+ * The targets that an agent may connect to. Entries are `host` or `*.host`, with an optional `:port`. Everything else
+ * is denied.
  */
 export class AllowList {
-  readonly #entries: readonly Entry[];
+  readonly #entries: readonly AllowListEntry[];
 
-  readonly #registries: readonly Entry[];
+  readonly #registries: readonly AllowListEntry[];
 
-  constructor(entries: readonly string[], ownRegistries: readonly string[] = []) {
-    this.#registries = ownRegistries.flatMap((text) => entryOf(text) ?? []);
-    this.#entries = [...entries.flatMap((text) => entryOf(text) ?? []), ...this.#registries];
+  constructor(entries: readonly string[], userRegistries: readonly string[] = []) {
+    this.#registries = userRegistries.flatMap((text) => parseEntry(text) ?? []);
+    this.#entries = [...entries.flatMap((text) => parseEntry(text) ?? []), ...this.#registries];
   }
 
-  permit({ host, port }: Target): Permit | null {
-    const found = this.#entries.filter((entry) => fitsHost(entry, host) && portsOf(entry).includes(port));
-    const named = found.filter(namesOneMachine);
-    if (named.length === 0) return found.length === 0 ? null : 'public';
-    return !isLoopback(host) && named.every((entry) => this.#registries.includes(entry)) ? 'registry' : 'named';
+  permit({ host, port }: NetworkTarget): Permit | null {
+    const matches = this.#entries.filter((entry) => matchesHost(entry, host) && portsOf(entry).includes(port));
+    const exactMatches = matches.filter(isSpecificMachine);
+    if (exactMatches.length === 0) return matches.length === 0 ? null : 'public';
+    return !isLoopback(host) && exactMatches.every((entry) => this.#registries.includes(entry)) ? 'registry' : 'named';
   }
 
-  /** The ports that are allowed on a host. */
+  /** Returns the ports that are allowed on a host. */
   portsOf(host: string): readonly number[] {
-    return this.#entries.filter((entry) => fitsHost(entry, host)).flatMap(portsOf);
+    return this.#entries.filter((entry) => matchesHost(entry, host)).flatMap(portsOf);
   }
 
-  /** What programs reach without asking a resolver: addresses, and the services of `localhost`. */
-  withoutLookup(): readonly Target[] {
+  /** Returns the targets that need no DNS lookup: IP addresses, and `localhost` entries with a port. */
+  literalTargets(): readonly NetworkTarget[] {
     return this.#entries
       .filter(
         ({ host, port, isWildcard }) =>
@@ -59,35 +60,40 @@ export class AllowList {
   }
 }
 
-const fitsHost = (entry: Entry, host: string): boolean =>
+const matchesHost = (entry: AllowListEntry, host: string): boolean =>
   entry.isWildcard ? host.endsWith(`.${entry.host}`) : host === entry.host;
 
-const portsOf = ({ port }: Entry): readonly number[] => (port === null ? usualPorts : [port]);
+const portsOf = ({ port }: AllowListEntry): readonly number[] => (port === null ? defaultPorts : [port]);
 
-/** An entry with a port or an address names a specific service. A name alone points to whatever its owner chooses. */
-const namesOneMachine = ({ host, port, isWildcard }: Entry): boolean =>
+/**
+ * An entry with a port or an IP address names a specific service. A bare host name points wherever its owner chooses.
+ */
+const isSpecificMachine = ({ host, port, isWildcard }: AllowListEntry): boolean =>
   !isWildcard && (port !== null || ipaddr.isValid(host));
 
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || (ipaddr.isValid(host) && ipaddr.process(host).range() === 'loopback');
 
-function entryOf(text: string): Entry | null {
+function parseEntry(text: string): AllowListEntry | null {
   const isWildcard = text.startsWith('*.');
   const { host, port } =
     /^(?<host>\[[^\]]*\]|[^:]*)(?::(?<port>\d{1,5}))?$/.exec(isWildcard ? text.slice(2) : text)?.groups ?? {};
-  const name = host === undefined ? null : hostOf(host);
+  const name = host === undefined ? null : normalizeHost(host);
   return name === null ? null : { host: name, isWildcard, port: port === undefined ? null : Number(port) };
 }
 
 /** Parses `host:port`, as in CONNECT; null if it has another form. */
-export function targetOf(authority: string): Target | null {
+export function parseTarget(authority: string): NetworkTarget | null {
   const { host: raw, port } = /^(?<host>\[[^\]]*\]|[^:]*):(?<port>\d{1,5})$/.exec(authority)?.groups ?? {};
-  const host = raw === undefined ? null : hostOf(raw);
+  const host = raw === undefined ? null : normalizeHost(raw);
   return host === null || port === undefined || Number(port) > 65_535 ? null : { host, port: Number(port) };
 }
 
-/** Normalizes a host. `0x7f.1` connects to 127.0.0.1, so the check must treat it as 127.0.0.1 too. */
-export function hostOf(text: string): string | null {
+/**
+ * Normalizes a host, or returns null if it is invalid. `0x7f.1` connects to 127.0.0.1, so the check must treat it as
+ * 127.0.0.1.
+ */
+export function normalizeHost(text: string): string | null {
   if (text === '' || /[/?#@\\\s]/.test(text)) return null;
   const { hostname } = URL.parse(`http://${text}`) ?? {};
   return hostname === undefined || hostname === '' ? null : hostname.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '');

@@ -1,7 +1,7 @@
 /**
- * The only program with rights in a sandbox's network namespace. It keeps the namespace alive, binds sockets there and
- * passes them to the peer, which serves them. It never reads what an agent sends, and it ends with the peer. It imports
- * only node's own modules, to start fast.
+ * The binder is the only privileged process in a sandbox's network namespace. It keeps the namespace alive, binds
+ * sockets in it and passes them to the peer, which serves them. It never reads agent traffic and exits with the peer.
+ * It imports only Node built-ins, to start fast.
  */
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -17,9 +17,9 @@ export interface BindRequest {
 
 export type FromBinder =
   | { readonly type: 'ready'; readonly pid: number }
-  /** Carries the socket. */
+  /** Sent together with the socket handle. */
   | { readonly type: 'socket' }
-  /** Ends each request. By now the binder has closed its own copy of the socket. */
+  /** The last message of each request. The binder has closed its own copy of the socket by then. */
   | { readonly type: 'done'; readonly error: string | null };
 
 async function bind({ type, address, port }: BindRequest): Promise<void> {

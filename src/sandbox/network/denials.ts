@@ -1,9 +1,9 @@
 import type { OnDenied } from '../sandbox.ts';
 import type { DeniedError } from './dial.ts';
 
-const mostDenials = 50;
+const maxDenials = 50;
 
-/** The connections that one attempt was denied. */
+/** Tracks the connections that the sandbox denied during one attempt. */
 export class Denials {
   readonly #onDenied: OnDenied;
   readonly #reported = new Set<string>();
@@ -13,13 +13,13 @@ export class Denials {
     this.#onDenied = onDenied;
   }
 
-  /** Reports each target once, because agents try again and again. */
-  report(what: string, { message, entry }: DeniedError): void {
-    if (this.#blocked.size < mostDenials) this.#blocked.add(entry);
-    if (this.#reported.has(what) || this.#reported.size >= mostDenials) return;
-    this.#reported.add(what);
+  /** Reports each target only once, because agents retry often. */
+  report(target: string, { message, entry }: DeniedError): void {
+    if (this.#blocked.size < maxDenials) this.#blocked.add(entry);
+    if (this.#reported.has(target) || this.#reported.size >= maxDenials) return;
+    this.#reported.add(target);
     this.#onDenied(
-      `not allowed: the network, ${what}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`,
+      `not allowed: the network, ${target}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`,
     );
   }
 

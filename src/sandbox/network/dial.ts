@@ -4,19 +4,19 @@ import https from 'node:https';
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import ipaddr from 'ipaddr.js';
 import { getProxyForUrl } from 'proxy-from-env';
-import { type AllowList, type Target, usualPorts } from './allow-list.ts';
+import { type AllowList, defaultPorts, type NetworkTarget } from './allow-list.ts';
 
-export interface Address {
+export interface ResolvedAddress {
   readonly address: string;
   readonly family: number;
 }
 
-/** Finds all addresses of a host, which may itself be an address. */
-export type Lookup = (host: string) => Promise<readonly Address[]>;
+/** Resolves a host name or IP address to all its addresses. */
+export type Lookup = (host: string) => Promise<readonly ResolvedAddress[]>;
 
 export const systemLookup: Lookup = (host) => dns.lookup(host, { all: true });
 
-/** The agent may not connect there. */
+/** The sandbox does not allow a connection to this target. */
 export class DeniedError extends Error {
   override readonly name = 'DeniedError';
   readonly code = 'denied';
@@ -29,58 +29,70 @@ export class DeniedError extends Error {
   }
 }
 
-/** Resolves with a connection. Rejects with DeniedError or with the network's error. */
-export type Dial = (target: Target) => Promise<Socket>;
+/** Opens a connection. Rejects with DeniedError or a network error. */
+export type Dial = (target: NetworkTarget) => Promise<Socket>;
 
-const connectMs = 30_000;
+const connectTimeoutMs = 30_000;
 
-/** Connects to allowed targets, using exactly the addresses that were checked. */
-export const dialer =
-  (allowed: AllowList, lookup: Lookup = systemLookup): Dial =>
+/** Creates a dial function that connects only to allowed targets, using exactly the addresses that it checked. */
+export const createDialer =
+  (allowList: AllowList, lookup: Lookup = systemLookup): Dial =>
   async (target) => {
-    const permit = allowed.permit(target);
+    const permit = allowList.permit(target);
     if (permit === null)
       throw new DeniedError(
         'it is not on the allow-list',
-        usualPorts.includes(target.port) ? target.host : textOf(target),
+        defaultPorts.includes(target.port) ? target.host : formatTarget(target),
       );
-    if (permit === 'named') return connected(target, await lookup(target.host));
-    const upstream = getProxyForUrl(`${target.port === 80 ? 'http' : 'https'}://${textOf(target)}`);
-    // If this network has a proxy, the proxy resolves names.
-    if (upstream !== '' && isIP(target.host) === 0) return throughProxy(new URL(upstream), target);
-    if (permit === 'registry') return connected(target, await lookup(target.host));
-    const found = (await lookup(target.host)).filter(({ address }) => isPublic(address));
-    if (found.length === 0) throw new DeniedError('its address is one of this PC or its network', textOf(target));
-    return connected(target, found);
+    if (permit === 'named') return connectTo(target, await lookup(target.host));
+    const upstreamProxy = getProxyForUrl(`${target.port === 80 ? 'http' : 'https'}://${formatTarget(target)}`);
+    // If the network has an upstream proxy, let the proxy resolve the name.
+    if (upstreamProxy !== '' && isIP(target.host) === 0) return connectViaProxy(new URL(upstreamProxy), target);
+    if (permit === 'registry') return connectTo(target, await lookup(target.host));
+    const publicAddresses = (await lookup(target.host)).filter(({ address }) => isPublic(address));
+    if (publicAddresses.length === 0)
+      throw new DeniedError('its address is one of this PC or its network', formatTarget(target));
+    return connectTo(target, publicAddresses);
   };
 
-/** False for addresses of this PC or its network, and for addresses that map to one of these. */
+/** Returns false for loopback, private and other non-public addresses, including their IPv4-mapped forms. */
 export function isPublic(address: string): boolean {
   return ipaddr.isValid(address) && ipaddr.process(address).range() === 'unicast';
 }
 
-export const textOf = ({ host, port }: Target): string => `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+export const formatTarget = ({ host, port }: NetworkTarget): string =>
+  `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 
-/** `lookup` returns the addresses that were checked: a second lookup could return others. */
-function connected({ host, port }: Target, addresses: readonly Address[]): Promise<Socket> {
-  const answer: LookupFunction = (_host, _options, callback) => callback(null, [...addresses]);
-  const socket = connect({ host, port, lookup: answer, autoSelectFamily: true, allowHalfOpen: true, noDelay: true });
-  return opened(socket, (resolve) => socket.once('connect', () => resolve(socket)));
+/** Connects to the addresses that were already checked. A second lookup could return different ones (DNS rebinding). */
+function connectTo({ host, port }: NetworkTarget, addresses: readonly ResolvedAddress[]): Promise<Socket> {
+  const pinnedLookup: LookupFunction = (_host, _options, callback) => callback(null, [...addresses]);
+  const socket = connect({
+    host,
+    port,
+    lookup: pinnedLookup,
+    autoSelectFamily: true,
+    allowHalfOpen: true,
+    noDelay: true,
+  });
+  return awaitConnection(socket, (resolve) => socket.once('connect', () => resolve(socket)));
 }
 
-function throughProxy(proxy: URL, target: Target): Promise<Socket> {
+function connectViaProxy(proxy: URL, target: NetworkTarget): Promise<Socket> {
   const { username, password, hostname, port, protocol } = proxy;
-  const login = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
+  const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
   const request = (protocol === 'https:' ? https : http).request({
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port,
     method: 'CONNECT',
-    path: textOf(target),
-    headers: { host: textOf(target), ...(username === '' ? {} : { 'proxy-authorization': `Basic ${login}` }) },
+    path: formatTarget(target),
+    headers: {
+      host: formatTarget(target),
+      ...(username === '' ? {} : { 'proxy-authorization': `Basic ${credentials}` }),
+    },
     agent: false,
   });
   request.end();
-  return opened(request, (resolve, reject) => {
+  return awaitConnection(request, (resolve, reject) => {
     request.once('connect', ({ statusCode }, socket: Socket, head: Buffer) => {
       if (statusCode !== 200) {
         socket.destroy();
@@ -92,25 +104,25 @@ function throughProxy(proxy: URL, target: Target): Promise<Socket> {
   });
 }
 
-type Opening = Socket | http.ClientRequest;
+type PendingConnection = Socket | http.ClientRequest;
 
-async function opened(
-  opening: Opening,
-  wait: (resolve: (socket: Socket) => void, reject: (error: Error) => void) => void,
+async function awaitConnection(
+  pending: PendingConnection,
+  subscribe: (resolve: (socket: Socket) => void, reject: (error: Error) => void) => void,
 ): Promise<Socket> {
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
-  const timer = setTimeout(() => reject(new Error('no answer in time')), connectMs);
-  opening.once('error', reject);
-  wait(resolve, reject);
+  const timer = setTimeout(() => reject(new Error('no answer in time')), connectTimeoutMs);
+  pending.once('error', reject);
+  subscribe(resolve, reject);
   try {
     return await promise;
   } catch (error) {
     // A destroyed request may emit another error.
-    opening.on('error', () => {}).destroy();
+    pending.on('error', () => {}).destroy();
     throw error;
   } finally {
     clearTimeout(timer);
     // The caller adds its own listener before any other event can occur.
-    opening.off('error', reject);
+    pending.off('error', reject);
   }
 }

@@ -1,32 +1,33 @@
 import { randomBytes } from 'node:crypto';
 import { isIP, type Server, type Socket } from 'node:net';
-import { type AllowList, isLoopback, type Target, usualPorts } from './allow-list.ts';
-import { DeniedError, type Dial, dialer, type Lookup, textOf } from './dial.ts';
+import { type AllowList, defaultPorts, isLoopback, type NetworkTarget } from './allow-list.ts';
+import { createDialer, DeniedError, type Dial, formatTarget, type Lookup } from './dial.ts';
 import { NetworkNamespace } from './namespace.ts';
-import { ForwardProxy, join } from './proxy.ts';
+import { ForwardProxy, pipeSockets } from './proxy.ts';
 import { serveDns } from './resolver.ts';
 
 export interface GatewayOptions {
   readonly bubblewrap: string;
-  /** What every command may reach, and these hosts. */
-  readonly allowing: (hosts: readonly string[]) => AllowList;
+  /** Creates an allow-list of the default hosts plus the given hosts. */
+  readonly createAllowList: (hosts: readonly string[]) => AllowList;
   readonly lookup: Lookup;
-  readonly onDenied: (what: string, denied: DeniedError) => void;
+  readonly onDenied: (target: string, error: DeniedError) => void;
 }
 
-/** Programs ask here also if there is no resolv.conf. */
+/** Resolvers also default to this address if there is no resolv.conf. */
 export const resolverAddress = '127.0.0.1';
 
-/** Each name and each connection takes descriptors of the peer, and a wildcard allows any number of names. */
-const mostNames = 100;
-const mostConnections = 256;
+/** Each name and connection uses file descriptors of the peer, and a wildcard entry allows any number of names. */
+const maxHostNames = 100;
+const maxConnections = 256;
 
-/** Also listened on, so that git over ssh gets a denial with its fix. */
+/** The gateway also listens on this port, so that git over SSH gets a denial message with a fix. */
 const sshPort = 22;
 
 /**
- * The only way out of an attempt's network. An allowed name resolves to a loopback address of its own, where the peer
- * accepts connections and dials the real host. So programs need no proxy settings.
+ * The only exit from an attempt's network, implemented as a transparent proxy. Each allowed name resolves to its own
+ * loopback address, where the peer accepts connections and dials the real host. Processes therefore need no proxy
+ * settings.
  */
 export class Gateway {
   readonly namespace: NetworkNamespace;
@@ -34,18 +35,18 @@ export class Gateway {
   readonly #closers: (() => void)[] = [];
   readonly #connections = new Set<Socket>();
   readonly #addresses = new Map<string, string>();
-  /** Keyed by address and port. False if the port could not be opened. */
+  /** Keyed by address and port. Resolves to false if the port could not be opened. */
   readonly #listeners = new Map<string, Promise<boolean>>();
-  #allowed: AllowList;
-  #login: { readonly authorization: string; readonly allowed: AllowList } | null = null;
+  #allowList: AllowList;
+  #proxyAuth: { readonly authorization: string; readonly allowed: AllowList } | null = null;
   #proxyPort: Promise<number> | null = null;
-  /** False if some allowed host can only be reached through the proxy. */
+  /** False if some allowed host is reachable only through the explicit HTTP proxy. */
   #isTransparent = true;
 
   private constructor(namespace: NetworkNamespace, options: GatewayOptions) {
     this.namespace = namespace;
     this.#options = options;
-    this.#allowed = options.allowing([]);
+    this.#allowList = options.createAllowList([]);
   }
 
   /** @throws SandboxError */
@@ -56,22 +57,22 @@ export class Gateway {
   }
 
   /**
-   * Lets the next command also reach these hosts, in place of those of the command before. Returns the URL of a proxy if
-   * programs need one on this system.
+   * Allows these extra hosts for the next command, replacing those of the previous command. Returns a proxy URL if
+   * processes need an explicit proxy on this system, otherwise null.
    */
   async allow(hosts: readonly string[]): Promise<string | null> {
-    this.#allowed = this.#options.allowing(hosts);
-    this.#login = null;
-    await Promise.all(this.#allowed.withoutLookup().map((target) => this.#offer(target)));
+    this.#allowList = this.#options.createAllowList(hosts);
+    this.#proxyAuth = null;
+    await Promise.all(this.#allowList.literalTargets().map((target) => this.#exposeLiteralTarget(target)));
     return this.#isTransparent ? null : `http://127.0.0.1:${await this.#serveProxy()}`;
   }
 
-  /** Returns the URL of a proxy that also reaches these hosts. Only programs that know its password can use it. */
+  /** Returns the URL of a password-protected proxy that also allows these hosts. */
   async allowWithPassword(hosts: readonly string[]): Promise<string> {
-    const user = `agent:${randomBytes(16).toString('hex')}`;
-    const authorization = `Basic ${Buffer.from(user).toString('base64')}`;
-    this.#login = { authorization, allowed: this.#options.allowing(hosts) };
-    return `http://${user}@127.0.0.1:${await this.#serveProxy()}`;
+    const credentials = `agent:${randomBytes(16).toString('hex')}`;
+    const authorization = `Basic ${Buffer.from(credentials).toString('base64')}`;
+    this.#proxyAuth = { authorization, allowed: this.#options.createAllowList(hosts) };
+    return `http://${credentials}@127.0.0.1:${await this.#serveProxy()}`;
   }
 
   async close(): Promise<void> {
@@ -91,46 +92,46 @@ export class Gateway {
   }
 
   async #resolve(host: string): Promise<string | null> {
-    const ports = this.#allowed.portsOf(host);
+    const ports = this.#allowList.portsOf(host);
     if (ports.length === 0) {
       this.#options.onDenied(host, new DeniedError('it is not on the allow-list', host));
       return null;
     }
-    if (!this.#addresses.has(host) && this.#addresses.size >= mostNames) return null;
+    if (!this.#addresses.has(host) && this.#addresses.size >= maxHostNames) return null;
     const address = this.#addresses.get(host) ?? `127.77.0.${this.#addresses.size + 1}`;
     this.#addresses.set(host, address);
-    await Promise.all([...ports, ...usualPorts, sshPort].map((port) => this.#forward(address, { host, port })));
+    await Promise.all([...ports, ...defaultPorts, sshPort].map((port) => this.#forward(address, { host, port })));
     return address;
   }
 
-  /** Programs ask no resolver for an address or for `localhost`, so these are offered where programs expect them. */
-  async #offer(target: Target): Promise<void> {
+  /** Processes do no DNS lookup for an IP address or `localhost`, so listen on that exact address. */
+  async #exposeLiteralTarget(target: NetworkTarget): Promise<void> {
     const addresses = target.host === 'localhost' ? ['127.0.0.1', '::1'] : [target.host];
     const areOpen = await Promise.all(addresses.map((address) => this.#forward(address, target)));
     if (!areOpen.includes(true) && !isLoopback(target.host)) this.#isTransparent = false;
   }
 
-  #forward(address: string, target: Target): Promise<boolean> {
+  #forward(address: string, target: NetworkTarget): Promise<boolean> {
     const key = `${address} ${target.port}`;
     const listener = this.#listeners.get(key) ?? this.#listen(address, target);
     this.#listeners.set(key, listener);
     return listener;
   }
 
-  async #listen(address: string, target: Target): Promise<boolean> {
-    // Adding an address fails if it is there already. If it is missing, listening fails too.
+  async #listen(address: string, target: NetworkTarget): Promise<boolean> {
+    // Ignore errors: the address may already exist. If it is really missing, listening fails too.
     if (isIP(target.host) !== 0 && !isLoopback(address)) await this.namespace.addAddress(address).catch(() => {});
     const server = await this.namespace.listen(address, target.port).catch(() => null);
     if (server !== null) this.#accept(server, (client) => this.#relay(client, target));
     return server !== null;
   }
 
-  #relay(client: Socket, target: Target): void {
-    const dial = this.#dialer(this.#allowed);
+  #relay(client: Socket, target: NetworkTarget): void {
+    const dial = this.#createDialer(this.#allowList);
     dial(target).then(
-      (server) => join(client, server),
+      (server) => pipeSockets(client, server),
       (error: unknown) => {
-        if (error instanceof DeniedError) this.#options.onDenied(textOf(target), error);
+        if (error instanceof DeniedError) this.#options.onDenied(formatTarget(target), error);
         client.destroy();
       },
     );
@@ -140,10 +141,12 @@ export class Gateway {
     this.#proxyPort ??= this.namespace.listen('127.0.0.1', 0).then((server) => {
       const proxy = new ForwardProxy({
         dialFor: (authorization) =>
-          this.#dialer(
-            this.#login !== null && authorization === this.#login.authorization ? this.#login.allowed : this.#allowed,
+          this.#createDialer(
+            this.#proxyAuth !== null && authorization === this.#proxyAuth.authorization
+              ? this.#proxyAuth.allowed
+              : this.#allowList,
           ),
-        onDenied: (target, denied) => this.#options.onDenied(textOf(target), denied),
+        onDenied: (target, error) => this.#options.onDenied(formatTarget(target), error),
       });
       this.#accept(server, (client) => proxy.serve(client));
       const address = server.address();
@@ -152,8 +155,8 @@ export class Gateway {
     return this.#proxyPort;
   }
 
-  #dialer(allowed: AllowList): Dial {
-    return dialer(allowed, this.#options.lookup);
+  #createDialer(allowList: AllowList): Dial {
+    return createDialer(allowList, this.#options.lookup);
   }
 
   #accept(server: Server, serve: (client: Socket) => void): void {
@@ -161,7 +164,7 @@ export class Gateway {
     server.on('error', () => {});
     server.on('connection', (client) => {
       client.on('error', () => client.destroy());
-      if (this.#connections.size >= mostConnections) {
+      if (this.#connections.size >= maxConnections) {
         client.destroy();
         return;
       }

@@ -3,8 +3,8 @@ import { Socket as UdpSocket } from 'node:dgram';
 import { Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { nodeProgram } from '../../base/node-program.ts';
-import { ownFile } from '../processes/own-files.ts';
+import { findNodeExecutable } from '../../base/node-program.ts';
+import { resolveInstalledFile } from '../processes/own-files.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { BindRequest, FromBinder } from './binder.ts';
 
@@ -13,15 +13,17 @@ const binderPath = fileURLToPath(
 );
 
 /**
- * With another user id than 0, bubblewrap nests two user namespaces, and the inner one has no rights over the network.
- * The capabilities apply only within the new namespaces.
+ * Run as uid 0. With any other uid, bubblewrap nests two user namespaces, and the inner one has no privileges over the
+ * network. The capabilities apply only within the new namespaces.
  */
-const flags = [
+const namespaceFlags = [
   ...['--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0', '--dev-bind', '/', '/', '--chdir', '/'],
   ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--cap-add', 'CAP_NET_ADMIN'],
 ];
 
-/** A network with only a loopback interface. All commands of an attempt share it, and the peer listens in it. */
+/**
+ * A network namespace with only a loopback interface. All commands of an attempt share it, and the peer listens in it.
+ */
 export class NetworkNamespace {
   readonly #binder: ChildProcess;
   readonly #pid: number;
@@ -33,14 +35,18 @@ export class NetworkNamespace {
     this.#pid = pid;
   }
 
-  /** @throws SandboxError with what bubblewrap has printed. */
+  /** @throws SandboxError with bubblewrap's stderr. */
   static async open(bubblewrap: string): Promise<NetworkNamespace> {
-    const binder = spawn(bubblewrap, [...flags, '--', nodeProgram(), ownFile(binderPath)], {
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-      env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin' },
-      // Ctrl-C in the peer's terminal must reach only the peer.
-      detached: true,
-    });
+    const binder = spawn(
+      bubblewrap,
+      [...namespaceFlags, '--', findNodeExecutable(), resolveInstalledFile(binderPath)],
+      {
+        stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+        env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin' },
+        // Ctrl-C in the peer's terminal must reach only the peer.
+        detached: true,
+      },
+    );
     const stderr = binder.stderr === null ? '' : text(binder.stderr).catch(() => '');
     const ready = await new Promise<FromBinder | null>((resolve) => {
       binder.once('message', (message: FromBinder) => resolve(message));
@@ -54,15 +60,15 @@ export class NetworkNamespace {
     return this.#binder.connected;
   }
 
-  /** Arguments for `nsenter` that run the rest of a command line in this network. */
-  get entry(): readonly string[] {
+  /** Arguments for `nsenter` that run the rest of a command line in this namespace. */
+  get nsenterArgs(): readonly string[] {
     return ['--target', String(this.#pid), '--user', '--net', '--preserve-credentials', '--'];
   }
 
   async listen(address: string, port: number): Promise<Server> {
     const server = await this.#request({ type: 'tcp', address, port });
     if (!(server instanceof Server)) throw new SandboxError(`no socket for ${address}:${port}`);
-    // A client may end its side and still wait for the answer.
+    // A client may half-close the connection and still wait for the response.
     return Object.assign(server, { allowHalfOpen: true });
   }
 
@@ -82,9 +88,9 @@ export class NetworkNamespace {
   }
 
   #request(request: BindRequest): Promise<unknown> {
-    const answer = this.#queue.then(() => this.#exchange(request));
-    this.#queue = answer.catch(() => {});
-    return answer;
+    const response = this.#queue.then(() => this.#exchange(request));
+    this.#queue = response.catch(() => {});
+    return response;
   }
 
   async #exchange(request: BindRequest): Promise<unknown> {

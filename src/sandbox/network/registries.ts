@@ -1,8 +1,8 @@
 /**
- * The registries that builds and tests download from. Anyone with an account can also upload to them. This list is
- * therefore a convenience: it limits where an agent can connect, but cannot prevent it from leaking data.
+ * The package registries that builds and tests may download from. Anyone with an account can also upload to them, so
+ * this list limits where an agent can connect but cannot prevent data leaks.
  */
-export const registries: readonly string[] = [
+export const defaultRegistryHosts: readonly string[] = [
   // npm, Yarn
   'registry.npmjs.org',
   'registry.yarnpkg.com',

@@ -1,63 +1,67 @@
 import { run } from '../../base/run.ts';
 
 /**
- * Names everything that Docker Compose creates. Otherwise that would be the name of the clone's folder, or the one in the
- * repository's file, under which the person may have a database of their own.
+ * Sets the Docker Compose project name. The default is the clone's folder name or the name in the repository's Compose
+ * file, which could collide with the user's own containers, such as a database.
  */
-export const ProjectVariable = 'COMPOSE_PROJECT_NAME';
+export const ComposeProjectVariable = 'COMPOSE_PROJECT_NAME';
 
-/** Compose puts the project's name on everything that it creates. */
-const label = 'com.docker.compose.project';
+/** Compose adds this label, with the project name, to everything that it creates. */
+const projectLabel = 'com.docker.compose.project';
 
-const beginning = 'issue-mesh-';
+const projectNamePrefix = 'issue-mesh-';
 
-/** The project of an attempt. The first two parts of a mark stand for the peer's home and the attempt. */
-export const projectOf = (mark: string): string => `${beginning}${mark.split('.').slice(0, 2).join('-')}`;
+/**
+ * Returns the Compose project name of an attempt. The first two parts of a process tag identify the peer's home and the
+ * attempt.
+ */
+export const composeProjectName = (processTag: string): string =>
+  `${projectNamePrefix}${processTag.split('.').slice(0, 2).join('-')}`;
 
-/** Both understand the same commands. */
-const tools = ['docker', 'podman'];
+/** Both CLIs accept the same commands. */
+const containerClis = ['docker', 'podman'];
 
-/** A program that answers at once, unless its service hangs. */
-const longMs = 60_000;
+/** These commands return immediately unless the container daemon hangs. */
+const commandTimeoutMs = 60_000;
 
-const kinds = [
+const resourceCommands = [
   { list: ['ps', '--all'], remove: ['rm', '--force', '--volumes'] },
   { list: ['network', 'ls'], remove: ['network', 'rm'] },
   { list: ['volume', 'ls'], remove: ['volume', 'rm'] },
 ] as const;
 
-/** Removes the containers, networks and volumes of a project. Returns how many there were. */
-export async function removeProject(project: string): Promise<number> {
-  const removed = await Promise.all(tools.map((tool) => removeFrom(tool, project)));
+/** Removes the containers, networks and volumes of a Compose project. Returns how many there were. */
+export async function removeComposeProject(project: string): Promise<number> {
+  const removed = await Promise.all(containerClis.map((cli) => removeResources(cli, project)));
   return removed.reduce((sum, count) => sum + count, 0);
 }
 
-/** Removes the projects of all attempts of a home, whose marks begin with `markPrefix`. */
-export async function removeProjects(markPrefix: string): Promise<void> {
-  const start = projectOf(markPrefix);
-  for (const tool of tools) {
-    const ids = await linesOf(tool, ['ps', '--all', '--quiet', '--filter', `label=${label}`]);
+/** Removes the Compose projects of all attempts whose process tags start with `tagPrefix`. */
+export async function removeComposeProjects(tagPrefix: string): Promise<void> {
+  const namePrefix = composeProjectName(tagPrefix);
+  for (const cli of containerClis) {
+    const ids = await runForLines(cli, ['ps', '--all', '--quiet', '--filter', `label=${projectLabel}`]);
     if (ids === null || ids.length === 0) continue;
-    const format = `{{index .Config.Labels "${label}"}}`;
-    const projects = new Set(await linesOf(tool, ['inspect', '--format', format, ...ids]));
-    for (const project of projects) if (project.startsWith(start)) await removeFrom(tool, project);
+    const format = `{{index .Config.Labels "${projectLabel}"}}`;
+    const projects = new Set(await runForLines(cli, ['inspect', '--format', format, ...ids]));
+    for (const project of projects) if (project.startsWith(namePrefix)) await removeResources(cli, project);
   }
 }
 
-async function removeFrom(tool: string, project: string): Promise<number> {
+async function removeResources(cli: string, project: string): Promise<number> {
   let count = 0;
-  // A network or a volume can only be removed once no container uses it.
-  for (const { list, remove } of kinds) {
-    const found = await linesOf(tool, [...list, '--quiet', '--filter', `label=${label}=${project}`]);
-    if (found === null) return count;
-    if (found.length > 0) await run(tool, [...remove, ...found], { timeoutMs: longMs });
-    count += found.length;
+  // Order matters: a network or volume can be removed only after the containers that use it.
+  for (const { list, remove } of resourceCommands) {
+    const ids = await runForLines(cli, [...list, '--quiet', '--filter', `label=${projectLabel}=${project}`]);
+    if (ids === null) return count;
+    if (ids.length > 0) await run(cli, [...remove, ...ids], { timeoutMs: commandTimeoutMs });
+    count += ids.length;
   }
   return count;
 }
 
-/** Null if the tool is missing, or if its service does not run. */
-async function linesOf(tool: string, args: readonly string[]): Promise<readonly string[] | null> {
-  const { failed, stdout } = await run(tool, args, { timeoutMs: longMs });
+/** Runs the CLI and returns its output lines. Returns null if the CLI is missing or its daemon is not running. */
+async function runForLines(cli: string, args: readonly string[]): Promise<readonly string[] | null> {
+  const { failed, stdout } = await run(cli, args, { timeoutMs: commandTimeoutMs });
   return failed ? null : stdout.split('\n').filter((line) => line !== '');
 }

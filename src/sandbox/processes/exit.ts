@@ -1,13 +1,13 @@
-export type Exit =
+export type CommandExit =
   | {
       readonly type: 'exited';
       readonly code: number | null;
       readonly signal: string | null;
-      /** How long the command has run, without the start of its supervisor. */
+      /** How long the command ran, excluding the startup of its supervisor. */
       readonly ranMs: number;
-      /** The system has killed the command to free memory, although it used little of it. */
+      /** The OOM killer killed the command although it used little memory. */
       readonly isCasualty?: boolean;
-      /** See `mayLeaveServers`. */
+      /** The command left background processes running. See `mayLeaveServers`. */
       readonly hasLeftServers?: true;
     }
   | { readonly type: 'not-started'; readonly reason: string };

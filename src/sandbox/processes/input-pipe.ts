@@ -3,15 +3,15 @@ import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { run } from '../../base/run.ts';
 
-/** The standard input of a supervised command, for as long as somebody has something to say to it. */
+/** A named pipe that serves as the stdin of a supervised command, so that the peer can write to it while it runs. */
 export interface InputPipe {
-  /** The command's `stdin`. It can be opened once. */
+  /** Pass this as the command's `stdin`. It can be opened only once. */
   readonly path: string;
   /** Ignored after `end`. */
   write(text: string): void;
-  /** The command gets what was written, and then the end of its input. */
+  /** Flushes the written text, then signals EOF. */
   end(): void;
-  /** The command has ended, whether or not it has read everything. */
+  /** Discards unread input. Call this once the command has exited. */
   close(): void;
 }
 
@@ -19,7 +19,7 @@ export async function openInputPipe(path: string): Promise<InputPipe> {
   await rm(path, { force: true });
   const { failed, stderr, reason } = await run('mkfifo', ['-m', '600', path]);
   if (failed) throw new Error(`no pipe for the agent's input: ${stderr || reason}`);
-  // Opened for reading too: otherwise it could only be opened once the command reads from it.
+  // Open read-write: a write-only open would not succeed until the command opens the pipe for reading.
   const pipe = new Socket({ fd: openSync(path, constants.O_RDWR | constants.O_NONBLOCK), readable: false });
   pipe.on('error', () => {});
   return {

@@ -1,43 +1,43 @@
 import { spawn } from 'node:child_process';
 import type { Writable } from 'node:stream';
 
-const about = ['--who=issue-mesh', '--why=An agent is running', '--mode=block'];
+const inhibitArgs = ['--who=issue-mesh', '--why=An agent is running', '--mode=block'];
 
-/** Each tool keeps the PC awake while the command after it runs. The first one that works is used. */
-const tools: readonly (readonly [file: string, ...args: string[]])[] = [
-  ['systemd-inhibit', '--what=idle:sleep', ...about],
-  // While nobody is logged in, a service may prevent idle sleep only.
-  ['systemd-inhibit', '--what=idle', ...about],
+/** Commands that keep the PC awake while their child command runs. The first that works is used. */
+const inhibitors: readonly (readonly [file: string, ...args: string[]])[] = [
+  ['systemd-inhibit', '--what=idle:sleep', ...inhibitArgs],
+  // Without a login session, a service may only inhibit idle sleep.
+  ['systemd-inhibit', '--what=idle', ...inhibitArgs],
   // macOS
   ['caffeinate', '-i'],
 ];
 
 /**
- * Keeps this PC awake until the returned function is called or this process ends, even by SIGKILL. The tool runs `cat`,
- * which exits when its input closes. `onUnable` is called if no tool works here.
+ * Keeps this PC awake until the returned function is called or this process exits, even by SIGKILL. The inhibitor runs
+ * `cat`, which exits when its stdin closes. Calls `onUnsupported` if no inhibitor works.
  */
-export function keepAwake(onUnable: () => void): () => void {
-  let isWanted = true;
+export function keepAwake(onUnsupported: () => void): () => void {
+  let isActive = true;
   let input: Writable | null = null;
-  const hold = ([tool, ...others]: typeof tools): void => {
-    if (!isWanted) return;
-    if (tool === undefined) return onUnable();
-    const [file, ...args] = tool;
-    const holder = spawn(file, [...args, 'cat'], {
+  const tryInhibitors = ([inhibitor, ...fallbacks]: typeof inhibitors): void => {
+    if (!isActive) return;
+    if (inhibitor === undefined) return onUnsupported();
+    const [file, ...args] = inhibitor;
+    const child = spawn(file, [...args, 'cat'], {
       stdio: ['pipe', 'ignore', 'ignore'],
-      // Pass no keys: any process of this user can read this environment.
+      // Pass no secrets: any process of this user can read this environment.
       env: { PATH: process.env.PATH },
-      // Ctrl-C must not end the tool, because the peer first hands over its work.
+      // Ctrl-C must not kill the inhibitor, because the peer first hands over its work.
       detached: true,
     });
-    input = holder.stdin;
-    // The tool exited before its input was closed; the exit handler deals with that.
+    input = child.stdin;
+    // Ignore EPIPE if the inhibitor exits early. The exit handler deals with that.
     input.on('error', () => {});
-    holder.once('error', () => hold(others)).once('exit', () => hold(others));
+    child.once('error', () => tryInhibitors(fallbacks)).once('exit', () => tryInhibitors(fallbacks));
   };
-  hold(tools);
+  tryInhibitors(inhibitors);
   return () => {
-    isWanted = false;
+    isActive = false;
     input?.end();
   };
 }

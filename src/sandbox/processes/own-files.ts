@@ -4,61 +4,63 @@ import { registerHooks } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder of this program. In a build, all its files are there. */
-const own = import.meta.dirname;
+/** The folder of this module. In a build, it contains all files of issue-mesh. */
+const installDir = import.meta.dirname;
 const isBuilt = import.meta.url.endsWith('.js');
 
-let kept: string | null = null;
+let snapshotDir: string | null = null;
 
 /**
- * Keeps the files of this program in `folder`, for as long as the process runs. A peer loads some of them and starts
- * others when it needs them, and an update may replace or remove them at any time.
+ * Snapshots the installed issue-mesh files into `folder` for the lifetime of the process. A peer loads modules and
+ * starts scripts on demand, and an update may replace or remove them at any time.
  */
-export async function keepOwnFiles(folder: string): Promise<void> {
-  if (!isBuilt || kept !== null) return;
+export async function snapshotInstalledFiles(folder: string): Promise<void> {
+  if (!isBuilt || snapshotDir !== null) return;
   try {
-    kept = await copyTo(folder);
+    snapshotDir = await createSnapshot(folder);
   } catch {
-    // The disk may be full. Without the copies, only an update during this run can harm the peer.
+    // The disk may be full. Continue without a snapshot: only an update during this run can then harm the peer.
     return rm(folder, { recursive: true, force: true });
   }
-  loadFrom(kept);
+  registerSnapshotLoader(snapshotDir);
 }
 
-async function copyTo(folder: string): Promise<string> {
-  const copies = join(folder, 'dist');
-  for (const file of await readdir(own, { recursive: true, withFileTypes: true })) {
+async function createSnapshot(folder: string): Promise<string> {
+  const distDir = join(folder, 'dist');
+  for (const file of await readdir(installDir, { recursive: true, withFileTypes: true })) {
     if (!file.isFile()) continue;
     const path = join(file.parentPath, file.name);
-    const copy = join(copies, relative(own, path));
+    const copy = join(distDir, relative(installDir, path));
     await mkdir(dirname(copy), { recursive: true });
-    // A link takes no space. Another disk, or another owner of the file, needs a copy.
+    // Prefer a hard link, which takes no space. Fall back to a copy across disks or for files of another owner.
     await link(path, copy).catch(() => copyFile(path, copy));
   }
-  // It says that the files are ES modules.
-  await copyFile(join(own, '..', 'package.json'), join(folder, 'package.json'));
-  return copies;
+  // package.json marks the files as ES modules.
+  await copyFile(join(installDir, '..', 'package.json'), join(folder, 'package.json'));
+  return distDir;
 }
 
-/** The place of a file or folder of this program. `path` is where it was when the program started. */
-export function ownFile(path: string): string {
-  const copy = kept === null ? path : join(kept, relative(own, path));
-  // Somebody may remove the peer's temporary files while it runs.
+/** Maps the original path of an installed file or folder to its snapshot, if there is one. */
+export function resolveInstalledFile(path: string): string {
+  const copy = snapshotDir === null ? path : join(snapshotDir, relative(installDir, path));
+  // The peer's temporary files may be deleted while it runs.
   return existsSync(copy) ? copy : path;
 }
 
-/** Modules keep their URLs, so that none is loaded twice. Only the text of those that are gone comes from the folder. */
-function loadFrom(folder: string): void {
-  const isOwn = (url: string | undefined): boolean =>
-    url?.startsWith('file:') === true && dirname(fileURLToPath(url)) === own;
+/**
+ * Installs module hooks that load missing modules from the snapshot. Modules keep their URLs, so none is loaded twice.
+ */
+function registerSnapshotLoader(folder: string): void {
+  const isInstalledModule = (url: string | undefined): boolean =>
+    url?.startsWith('file:') === true && dirname(fileURLToPath(url)) === installDir;
   registerHooks({
     resolve: (specifier, context, next) => {
-      if (!specifier.startsWith('./') || !isOwn(context.parentURL)) return next(specifier, context);
+      if (!specifier.startsWith('./') || !isInstalledModule(context.parentURL)) return next(specifier, context);
       return { url: new URL(specifier, context.parentURL).href, format: 'module', shortCircuit: true };
     },
     load: (url, context, next) => {
-      if (!isOwn(url) || existsSync(fileURLToPath(url))) return next(url, context);
-      const source = readFileSync(join(folder, relative(own, fileURLToPath(url))));
+      if (!isInstalledModule(url) || existsSync(fileURLToPath(url))) return next(url, context);
+      const source = readFileSync(join(folder, relative(installDir, fileURLToPath(url))));
       return { format: 'module', source, shortCircuit: true };
     },
   });

@@ -2,18 +2,18 @@ import { access, constants, stat } from 'node:fs/promises';
 import { isAbsolute, resolve } from 'node:path';
 
 /**
- * Finds the first program with this name in the folders; null if there is none. An absolute path is used as it is.
- * Relative folders are skipped, because they are relative to wherever the program will be called.
+ * Returns the first executable with this name in the folders, or null. An absolute `name` is used as is. Relative
+ * folders are skipped, because they depend on the working directory of the later call.
  */
-export async function programIn(folders: readonly string[], name: string): Promise<string | null> {
+export async function findExecutable(folders: readonly string[], name: string): Promise<string | null> {
   for (const folder of folders.filter(isAbsolute)) {
     const file = resolve(folder, name);
-    if (await isProgram(file)) return file;
+    if (await isExecutable(file)) return file;
   }
   return null;
 }
 
-export async function isProgram(file: string): Promise<boolean> {
+export async function isExecutable(file: string): Promise<boolean> {
   try {
     await access(file, constants.X_OK);
     return (await stat(file)).isFile();

@@ -7,15 +7,15 @@ import { basename, isAbsolute, join } from 'node:path';
 import { setImmediate as nextRead, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { LineSplitter } from '../../base/lines.ts';
-import { nodeProgram } from '../../base/node-program.ts';
+import { findNodeExecutable } from '../../base/node-program.ts';
 import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
-import { scopeFor } from '../limits/scope.ts';
-import { PcTrouble } from '../pc-trouble.ts';
-import { ProjectVariable, projectOf } from './containers.ts';
-import type { Exit } from './exit.ts';
-import { ownFile } from './own-files.ts';
+import { prepareSystemdScope } from '../limits/scope.ts';
+import { HostFaultError } from '../pc-trouble.ts';
+import { ComposeProjectVariable, composeProjectName } from './containers.ts';
+import type { CommandExit } from './exit.ts';
+import { resolveInstalledFile } from './own-files.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { FromSupervisor, ToSupervisor } from './supervisor.ts';
 
@@ -23,26 +23,28 @@ export interface SupervisedCommand {
   readonly file: string;
   readonly args: readonly string[];
   readonly cwd: string;
-  /** The whole environment, except for the mark, which is added. */
+  /** The complete environment. The process tag is added to it. */
   readonly env: Readonly<Record<string, string>>;
-  /** An unguessable name for the run. When the run ends, every process that carries it is killed. */
+  /** The process tag: an unguessable id of the run. When the run ends, every process that carries it is killed. */
   readonly mark: string;
-  /** A file that becomes standard input. The peer may write to it. */
+  /** Path of the file or named pipe to use as stdin. */
   readonly stdin: string;
-  /** What its sandbox shows of this PC's files. */
+  /** The host paths that the command's sandbox exposes. */
   readonly visible?: readonly string[];
   /** Default: none. */
   readonly limits?: ProcessLimits;
-  /** If the command succeeds, what it has started in the background runs on. The caller kills it by the mark. */
+  /**
+   * If true and the command succeeds, its background processes keep running. The caller must kill them by process tag.
+   */
   readonly mayLeaveServers?: boolean;
 }
 
 export type OutputStream = 'stdout' | 'stderr';
 
-export interface Supervised {
-  /** Resolves when no process is left, except for permitted servers, and all output has been passed on. */
-  readonly done: Promise<Exit>;
-  /** Kills the whole process tree. Resolves with `done`. */
+export interface SupervisedProcess {
+  /** Resolves when all processes except permitted servers have exited and all output has been delivered. */
+  readonly done: Promise<CommandExit>;
+  /** Kills the whole process tree and waits for `done`. */
   kill(): Promise<void>;
 }
 
@@ -50,56 +52,59 @@ const supervisorPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './supervisor.ts' : './supervisor.js', import.meta.url),
 );
 
-/** A supervisor without a command. Its standard output and error are what the command gets. */
-interface Waiting {
+/** A supervisor that has no command yet. The command will inherit its stdout and stderr. */
+interface IdleSupervisor {
   readonly supervisor: ChildProcess;
-  /** Resolves with the reason, once it has ended or could not start, and its last message was received. */
+  /** Resolves with a reason once the supervisor has exited or failed to start, and its last message has arrived. */
   readonly ended: Promise<string>;
   readonly stdout: Socket;
   readonly stderr: Socket;
 }
 
-let ahead: Promise<Waiting> | null = null;
+let preparedSupervisor: Promise<IdleSupervisor> | null = null;
 let pipesFolder: string | null = null;
 
-/** While a peer runs, the system may remove its TMPDIR. A peer also empties its own temporary folder at each start. */
-export function keepPipesIn(folder: string): void {
+/**
+ * Sets the folder for output pipes. TMPDIR is unsuitable, because the system may remove it while a peer runs. A peer
+ * also empties its own temporary folder at each start.
+ */
+export function setPipesFolder(folder: string): void {
   pipesFolder = folder;
 }
 
-/** Starts a supervisor for the next command. Node takes a while to start, in which the peer can do something else. */
+/** Starts a supervisor ahead of the next command, to hide Node's startup time. */
 export function prepareSupervisor(): void {
-  ahead ??= startSupervisor();
-  // The next command tries again, and reports the error.
-  ahead.catch(() => {});
+  preparedSupervisor ??= startSupervisor();
+  // Ignore errors: the next command retries and reports them.
+  preparedSupervisor.catch(() => {});
 }
 
-/** Ends the supervisor that `prepareSupervisor` has started, if no command has needed it. */
-export async function dismissSupervisor(): Promise<void> {
+/** Stops the supervisor from `prepareSupervisor` if no command has used it. */
+export async function stopPreparedSupervisor(): Promise<void> {
   const unused = await takePrepared();
-  if (unused !== null) dismiss(unused);
+  if (unused !== null) stopIdleSupervisor(unused);
 }
 
-function dismiss({ supervisor, stdout, stderr }: Waiting): void {
+function stopIdleSupervisor({ supervisor, stdout, stderr }: IdleSupervisor): void {
   if (supervisor.connected) supervisor.disconnect();
   for (const output of [stdout, stderr]) output.destroy();
 }
 
-/** Null if there is none, or if it has ended. */
-async function takePrepared(): Promise<Waiting | null> {
-  const prepared = ahead;
-  ahead = null;
-  const waiting = (await prepared?.catch(() => null)) ?? null;
-  if (waiting === null) return null;
-  const { connected, exitCode, signalCode } = waiting.supervisor;
-  if (connected && exitCode === null && signalCode === null) return waiting;
-  dismiss(waiting);
+/** Takes the prepared supervisor. Returns null if there is none or if it has exited. */
+async function takePrepared(): Promise<IdleSupervisor | null> {
+  const prepared = preparedSupervisor;
+  preparedSupervisor = null;
+  const idle = (await prepared?.catch(() => null)) ?? null;
+  if (idle === null) return null;
+  const { connected, exitCode, signalCode } = idle.supervisor;
+  if (connected && exitCode === null && signalCode === null) return idle;
+  stopIdleSupervisor(idle);
   return null;
 }
 
-async function startSupervisor(): Promise<Waiting> {
-  const execPath = nodeProgram();
-  checkProgram('Node', execPath);
+async function startSupervisor(): Promise<IdleSupervisor> {
+  const execPath = findNodeExecutable();
+  assertExecutableExists('Node', execPath);
   const parent = pipesFolder ?? tmpdir();
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const folder = await mkdtemp(join(parent, 'output-'));
@@ -107,17 +112,17 @@ async function startSupervisor(): Promise<Waiting> {
     const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')];
     await makePipes(out, err);
     const [[stdout, toStdout], [stderr, toStderr]] = [openPipe(out), openPipe(err)];
-    const supervisor = fork(ownFile(supervisorPath), [], {
+    const supervisor = fork(resolveInstalledFile(supervisorPath), [], {
       stdio: ['ignore', toStdout, toStderr, 'ipc'],
-      // Pass nothing from the peer: anything that the agent starts can read its supervisor's environment.
+      // Pass an empty environment: any process that the agent starts can read its supervisor's environment.
       env: {},
       execPath,
       execArgv: [],
       // Ctrl-C in the peer's terminal must reach only the peer.
       detached: true,
     });
-    // It may end before this function does.
-    const ended = endOf(supervisor);
+    // Subscribe now, because the supervisor may exit before this function returns.
+    const ended = awaitSupervisorExit(supervisor);
     for (const fd of [toStdout, toStderr]) closeSync(fd);
     return { supervisor, ended, stdout, stderr };
   } finally {
@@ -126,26 +131,26 @@ async function startSupervisor(): Promise<Waiting> {
 }
 
 /**
- * Starts a command under its own supervisor. `onLine` gets each line as it is written, without known secrets.
- * @throws PcTrouble if the program, or Node, is gone from this PC.
+ * Starts a command under its own supervisor. `onLine` receives each output line with known secrets redacted.
+ * @throws HostFaultError if the executable or Node is missing.
  */
 export async function supervise(
   command: SupervisedCommand,
   onLine: (line: string, stream: OutputStream) => void,
-): Promise<Supervised> {
+): Promise<SupervisedProcess> {
   const { limits = null } = command;
-  checkProgram(basename(command.file), command.file);
-  const scope = limits && (await scopeFor(limits, command.env));
+  assertExecutableExists(basename(command.file), command.file);
+  const scope = limits && (await prepareSystemdScope(limits, command.env));
   const { supervisor, ended, stdout, stderr } = (await takePrepared()) ?? (await startSupervisor());
-  const drained = [
+  const drainFunctions = [
     readLines(stdout, (line) => onLine(line, 'stdout')),
     readLines(stderr, (line) => onLine(line, 'stderr')),
   ];
-  const told = outcomeOf(supervisor, ended, command.mark);
+  const outcome = awaitOutcome(supervisor, ended, command.mark);
   send(supervisor, {
     type: 'start',
     line: [...(scope?.line ?? []), command.file, ...command.args],
-    env: { [ProjectVariable]: projectOf(command.mark), ...command.env, ...scope?.env },
+    env: { [ComposeProjectVariable]: composeProjectName(command.mark), ...command.env, ...scope?.env },
     cwd: command.cwd,
     mark: command.mark,
     stdin: command.stdin,
@@ -153,8 +158,8 @@ export async function supervise(
     slice: scope?.slice ?? null,
     mayLeaveServers: command.mayLeaveServers === true,
   });
-  const done = told.then(async (exit) => {
-    await Promise.all(drained.map((end) => end(exit.type === 'exited' && exit.hasLeftServers === true)));
+  const done = outcome.then(async (exit) => {
+    await Promise.all(drainFunctions.map((drain) => drain(exit.type === 'exited' && exit.hasLeftServers === true)));
     return exit;
   });
   return {
@@ -166,37 +171,40 @@ export async function supervise(
   };
 }
 
-/** While a peer runs, people and updates may remove what it needs, such as the sandbox. The task is not at fault. */
-export function checkProgram(name: string, file: string): void {
+/**
+ * Throws HostFaultError if the executable is missing. A user or an update may remove it while the peer runs, which is
+ * not the task's fault.
+ */
+export function assertExecutableExists(name: string, file: string): void {
   if (!isAbsolute(file) || existsSync(file)) return;
   const fix = `install ${name} again, then restart the peer`;
-  throw new PcTrouble({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
+  throw new HostFaultError({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
 }
 
-function outcomeOf(supervisor: ChildProcess, ended: Promise<string>, mark: string): Promise<Exit> {
-  let exit: Exit | null = null;
-  let empty = false;
-  const { promise: leftServers, resolve } = Promise.withResolvers<Exit>();
+function awaitOutcome(supervisor: ChildProcess, ended: Promise<string>, processTag: string): Promise<CommandExit> {
+  let exit: CommandExit | null = null;
+  let isTreeEmpty = false;
+  const { promise: exitWithServers, resolve } = Promise.withResolvers<CommandExit>();
   supervisor.on('message', (message: FromSupervisor) => {
-    if (message.type === 'empty') empty = true;
+    if (message.type === 'empty') isTreeEmpty = true;
     else exit = message;
     if (message.type === 'exited' && message.hasLeftServers) resolve(message);
   });
-  const emptied = ended.then(async (reason): Promise<Exit> => {
+  const exitAfterCleanup = ended.then(async (reason): Promise<CommandExit> => {
     // If the supervisor itself was killed, the peer kills the tree.
-    if (!empty) await new ProcessTree(mark).kill();
+    if (!isTreeEmpty) await new ProcessTree(processTag).kill();
     return exit ?? { type: 'not-started', reason };
   });
-  return Promise.race([leftServers, emptied]);
+  return Promise.race([exitWithServers, exitAfterCleanup]);
 }
 
-function endOf(supervisor: ChildProcess): Promise<string> {
+function awaitSupervisorExit(supervisor: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     supervisor.once('error', ({ message }) => resolve(message));
-    // The exit event may come before the last messages. They have all arrived once the channel is closed.
-    const silent = new Promise<void>((resolve) => supervisor.once('disconnect', resolve));
+    // The exit event may precede the last messages. All messages have arrived once the IPC channel is closed.
+    const disconnected = new Promise<void>((resolve) => supervisor.once('disconnect', resolve));
     supervisor.once('exit', (code, signal) => {
-      resolve(silent.then(() => `its supervisor ended (${signal ?? `exit code ${code}`})`));
+      resolve(disconnected.then(() => `its supervisor ended (${signal ?? `exit code ${code}`})`));
     });
   });
 }
@@ -206,15 +214,15 @@ function send(supervisor: ChildProcess, message: ToSupervisor): void {
   if (supervisor.connected) supervisor.send(message, () => {});
 }
 
-const DrainMs = 500;
+const drainTimeoutMs = 500;
 
-/** Named pipes, because node's child streams are sockets, on which a shell's `> /dev/stderr` fails. */
+/** Uses named pipes, because Node's child streams are sockets, on which a shell's `> /dev/stderr` fails. */
 async function makePipes(...paths: readonly string[]): Promise<void> {
   const { failed, stderr, reason } = await run('mkfifo', ['-m', '600', ...paths]);
   if (failed) throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
 }
 
-/** The second is the end to write to. It is in blocking mode, because the agent inherits it. */
+/** Returns the read end and the write descriptor. The write end is in blocking mode, because the agent inherits it. */
 function openPipe(path: string): readonly [Socket, number] {
   const reader = new Socket({ fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
   reader.on('error', () => {});
@@ -222,18 +230,18 @@ function openPipe(path: string): readonly [Socket, number] {
 }
 
 /**
- * Returns a function that resolves at the end of the output, or soon after if an escaped process keeps the pipe open.
- * With `keepsReading`, the pipe stays open: a server would die of SIGPIPE at its next line.
+ * Starts reading lines and returns a drain function. Draining resolves at EOF, or after a timeout if an escaped process
+ * keeps the pipe open. With `keepOpen`, reading continues, because a server would otherwise die of SIGPIPE.
  */
-function readLines(reader: Socket, onLine: (line: string) => void): (keepsReading: boolean) => Promise<void> {
-  const lines = new LineSplitter((line) => onLine(secrets.hideKnown(line)));
+function readLines(reader: Socket, onLine: (line: string) => void): (keepOpen: boolean) => Promise<void> {
+  const lines = new LineSplitter((line) => onLine(secrets.redactRegistered(line)));
   reader.on('data', (chunk) => lines.write(chunk));
   const closed = new Promise<void>((resolve) => reader.once('close', () => resolve()));
-  return async (keepsReading) => {
-    await Promise.race([closed, sleep(DrainMs, undefined, { ref: false })]);
-    // On a busy PC, the time may be over before the rest of the output was read.
+  return async (keepOpen) => {
+    await Promise.race([closed, sleep(drainTimeoutMs, undefined, { ref: false })]);
+    // On a busy PC, the timeout may fire before the remaining output has been read.
     await nextRead();
-    if (keepsReading) return;
+    if (keepOpen) return;
     reader.destroy();
     lines.end();
   };

@@ -1,17 +1,17 @@
 /**
- * A small process between the peer and an agent. It lives exactly as long as the agent's process tree. It kills that
- * tree when the main process has exited, when the peer asks, or when the channel to the peer closes, which means that
- * the peer is dead. It also ends what goes beyond the limits. It shares its standard output and error with the agent and
- * talks to the peer over node's IPC channel. It imports only node's own modules, to start fast.
+ * The supervisor is a small process between the peer and an agent, and lives as long as the agent's process tree. It
+ * kills the tree when the main process exits, when the peer asks, or when the IPC channel closes because the peer died.
+ * It also enforces the resource limits. It shares its stdout and stderr with the agent. It imports no third-party
+ * modules, to start fast.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
-import { LimitWatch } from '../limits/limit-watch.ts';
+import { LimitMonitor } from '../limits/limit-watch.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
-import { groupIn, memoryKillsIn } from '../limits/usage.ts';
-import type { Exit } from './exit.ts';
+import { parseCgroup, readMemoryKills } from '../limits/usage.ts';
+import type { CommandExit } from './exit.ts';
 import { ProcessTree } from './process-tree.ts';
-import { MarkVariable, readOrNull } from './processes.ts';
+import { ProcessTagVariable, readOrNull } from './processes.ts';
 
 export type ToSupervisor =
   | {
@@ -22,64 +22,67 @@ export type ToSupervisor =
       readonly mark: string;
       readonly stdin: string;
       readonly limits: ProcessLimits | null;
-      /** The cgroup in which systemd enforces the limits of agents; null if it does not. */
+      /** The cgroup in which systemd enforces the agents' limits, or null without systemd. */
       readonly slice: string | null;
       readonly mayLeaveServers: boolean;
     }
   | { readonly type: 'kill' };
 
 export type FromSupervisor =
-  | Exit
+  | CommandExit
   /** The last message: no process of the run is left. */
   | { readonly type: 'empty' };
 
-/** How often to scan for new processes. A process that later loses its parent is then already known. */
-const ScanEveryMs = 1_000;
+/** How often to scan for new processes, so that they are already tracked if they become orphans. */
+const scanIntervalMs = 1_000;
 
 let tree: ProcessTree | null = null;
 /** Resolves once the command's exit has been reported. The tree may be empty a moment earlier. */
-let told: Promise<void> = Promise.resolve();
-let ending = false;
+let exitReported: Promise<void> = Promise.resolve();
+let isShuttingDown = false;
 
 function start(message: Extract<ToSupervisor, { type: 'start' }>): void {
   const { cwd, env, mark, stdin, limits } = message;
   const [file = '', ...args] = message.line;
-  const known = new ProcessTree(mark);
-  tree = known;
-  // Without systemd, a container may have a limit, and the supervisor is in its cgroup too.
-  const group = message.slice ?? groupIn(readOrNull('/proc/self/cgroup') ?? '');
-  const watch = limits && new LimitWatch(known, limits, stop, () => memoryKillsIn(group));
+  const processTree = new ProcessTree(mark);
+  tree = processTree;
+  // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
+  const cgroup = message.slice ?? parseCgroup(readOrNull('/proc/self/cgroup') ?? '');
+  const monitor = limits && new LimitMonitor(processTree, limits, stop, () => readMemoryKills(cgroup));
   const startedAt = performance.now();
   const input = openInput(stdin);
   const isNamedPipe = fstatSync(input).isFIFO();
   const launch = (): ChildProcess =>
     spawn(file, args, {
       cwd,
-      env: { ...env, [MarkVariable]: mark },
+      env: { ...env, [ProcessTagVariable]: mark },
       stdio: [isNamedPipe ? 'pipe' : input, 'inherit', 'inherit'],
       // Starts a new session, so that signals to the command's process group do not reach the supervisor.
       detached: true,
     });
-  const child = watch === null ? launch() : watch.launch(launch);
-  if (isNamedPipe && child.pid !== undefined) relay(input, child, env.PATH);
+  const child = monitor === null ? launch() : monitor.launch(launch);
+  if (isNamedPipe && child.pid !== undefined) relayStdin(input, child, env.PATH);
   closeSync(input);
-  setInterval(() => (watch === null ? known.scan() : watch.look()), ScanEveryMs);
-  told = report(child, startedAt, watch, () => message.mayLeaveServers && known.scan().length > 0);
+  setInterval(() => (monitor === null ? processTree.scan() : monitor.check()), scanIntervalMs);
+  exitReported = reportExit(child, startedAt, monitor, () => message.mayLeaveServers && processTree.scan().length > 0);
 }
 
-/** Opening a pipe only to read would wait for ever if the peer was killed before it could write to it. */
+/**
+ * Opens the pipe read-write first. A read-only open would block forever if the peer was killed before it opened the
+ * pipe.
+ */
 function openInput(path: string): number {
-  const both = openSync(path, constants.O_RDWR);
+  const readWriteFd = openSync(path, constants.O_RDWR);
   const input = openSync(path, constants.O_RDONLY);
-  closeSync(both);
+  closeSync(readWriteFd);
   return input;
 }
 
 /**
- * On macOS, kqueue never reports the end of a named pipe, so a program that waits there would not see its input end.
- * `cat` blocks in `read`, which does. A thread of this process could too, but would keep it from exiting.
+ * Relays a named pipe to the child's stdin through `cat`. On macOS, kqueue never reports EOF on a named pipe, but the
+ * blocking `read` in `cat` does. A thread could do the same, but would keep this process from exiting.
  */
-function relay(input: number, { stdin }: ChildProcess, path = ''): void {
+function relayStdin(input: number, { stdin }: ChildProcess, path = ''): void {
   if (!stdin) return;
   const env = { PATH: `/usr/bin:/bin:${path}` };
   const cat = spawn('cat', [], { cwd: '/', env, stdio: [input, stdin, 'ignore'] });
@@ -88,49 +91,49 @@ function relay(input: number, { stdin }: ChildProcess, path = ''): void {
   stdin.destroy();
 }
 
-function report(
+function reportExit(
   child: ChildProcess,
   startedAt: number,
-  watch: LimitWatch | null,
+  monitor: LimitMonitor | null,
   hasServers: () => boolean,
 ): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   child.once('error', (error) => {
-    tell({ type: 'not-started', reason: error.message });
+    sendToPeer({ type: 'not-started', reason: error.message });
     resolve();
     stop();
   });
   child.once('exit', (code, signal) => {
-    const isKilled = signal === 'SIGKILL' || code === killedCode;
-    // Asked at each end, because the watch then also says if the system has ended another program of the command.
-    const isCasualty = watch?.isCasualty() === true && isKilled && !ending;
+    const isKilled = signal === 'SIGKILL' || code === killedExitCode;
+    // Always call `isOomVictim`, because it also logs OOM kills of the command's other processes.
+    const isCasualty = monitor?.isOomVictim() === true && isKilled && !isShuttingDown;
     const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
-    const staysOn = code === 0 && !ending && hasServers();
-    tell(staysOn ? { ...exit, hasLeftServers: true } : exit);
+    const keepsServers = code === 0 && !isShuttingDown && hasServers();
+    sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
     resolve();
-    if (staysOn) setInterval(() => hasServers() || stop(), ScanEveryMs);
+    if (keepsServers) setInterval(() => hasServers() || stop(), scanIntervalMs);
     else stop();
   });
   return promise;
 }
 
-/** The exit code of a shell or a sandbox whose program was killed. */
-const killedCode = 137;
+/** The exit code of a shell or sandbox whose child got SIGKILL. */
+const killedExitCode = 137;
 
 function stop(): void {
-  end().catch(() => process.exit(1));
+  shutDown().catch(() => process.exit(1));
 }
 
-async function end(): Promise<void> {
-  if (ending) return;
-  ending = true;
+async function shutDown(): Promise<void> {
+  if (isShuttingDown) return;
+  isShuttingDown = true;
   await tree?.kill();
-  await told;
+  await exitReported;
   if (process.connected) process.send?.({ type: 'empty' } satisfies FromSupervisor, () => process.exit(0));
   else process.exit(0);
 }
 
-function tell(message: FromSupervisor): void {
+function sendToPeer(message: FromSupervisor): void {
   // Skip the message if the peer is gone.
   if (process.connected) process.send?.(message, () => {});
 }

@@ -2,16 +2,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLinux } from '../../base/systems/linux.ts';
 import type { ProcessTree } from './process-tree.ts';
-import { signal } from './processes.ts';
+import { sendSignal } from './processes.ts';
 
-/** A process usually stops at once, but one that waits for a disk may take a moment. */
-const stopWithinMs = 5_000;
+/** A process usually stops immediately, but may take a moment if it is waiting for disk I/O. */
+const stopTimeoutMs = 5_000;
 
 /**
- * Runs `read` while every process of the tree is stopped. Otherwise, these processes could change a folder between a
- * check and its use. For example, git lists a clone and reads its files a moment later. A link created in between would
- * make it read one of the person's files.
- * @throws if a process does not stop in time. `read` has not run then.
+ * Runs `read` while all processes of the tree are stopped, to prevent time-of-check to time-of-use races. For example,
+ * git lists a clone and reads its files a moment later. A symlink created in between could make git read one of the
+ * user's files.
+ * @throws if a process does not stop in time. `read` is then not called.
  */
 export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T>): Promise<T> {
   const resume = await suspend(tree);
@@ -22,11 +22,14 @@ export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T
   }
 }
 
-/** Stops every process of the tree. Returns a function that continues them. @throws like `whileSuspended`. */
+/**
+ * Stops all processes of the tree and returns a function that resumes them.
+ * @throws if a process does not stop in time.
+ */
 export async function suspend(tree: ProcessTree): Promise<() => void> {
   const stopped = new Set<number>();
   const resume = (): void => {
-    for (const pid of stopped) signal(pid, 'SIGCONT');
+    for (const pid of stopped) sendSignal(pid, 'SIGCONT');
   };
   try {
     await stopAll(tree, stopped);
@@ -38,13 +41,13 @@ export async function suspend(tree: ProcessTree): Promise<() => void> {
 }
 
 async function stopAll(tree: ProcessTree, stopped: Set<number>): Promise<void> {
-  const deadline = performance.now() + stopWithinMs;
+  const deadline = performance.now() + stopTimeoutMs;
   // Require two quiet scans: a process that forks and stops during a scan hides its child from that scan.
   for (let quietScans = 0; quietScans < 2; ) {
     const running = tree.scan().filter((pid) => !isStopped(pid, stopped));
     for (const pid of running) {
       stopped.add(pid);
-      signal(pid, 'SIGSTOP');
+      sendSignal(pid, 'SIGSTOP');
     }
     quietScans = running.length === 0 ? quietScans + 1 : 0;
     if (quietScans > 0) continue;
@@ -53,11 +56,13 @@ async function stopAll(tree: ProcessTree, stopped: Set<number>): Promise<void> {
   }
 }
 
-/** Linux shows whether each thread has stopped. On other systems, we trust that a process stops once it was told to. */
-function isStopped(pid: number, told: ReadonlySet<number>): boolean {
-  if (!isLinux) return told.has(pid);
+/** On Linux, checks that every thread has stopped. On other systems, assumes that a signaled process has stopped. */
+function isStopped(pid: number, signaled: ReadonlySet<number>): boolean {
+  if (!isLinux) return signaled.has(pid);
   try {
-    return readdirSync(`/proc/${pid}/task`).every((id) => standsStill(`/proc/${pid}/task/${id}`, told.has(pid)));
+    return readdirSync(`/proc/${pid}/task`).every((id) =>
+      isThreadStopped(`/proc/${pid}/task/${id}`, signaled.has(pid)),
+    );
   } catch {
     // The process has exited.
     return true;
@@ -65,13 +70,16 @@ function isStopped(pid: number, told: ReadonlySet<number>): boolean {
 }
 
 /**
- * Kernel functions in which a thread waits until its vfork child runs a program. The thread cannot be stopped there,
- * but it does nothing while the child is stopped. If it was told to stop, it does so as soon as it continues.
+ * Kernel functions in which a thread waits for its vfork child to call exec. The thread cannot be stopped there, but it
+ * does nothing while the child is stopped. A pending SIGSTOP takes effect as soon as the thread continues.
  */
-const vforks = /^(?:kernel_clone|_?do_fork|wait_for_vfork_done)$/;
+const vforkWaitPattern = /^(?:kernel_clone|_?do_fork|wait_for_vfork_done)$/;
 
-function standsStill(thread: string, isTold: boolean): boolean {
+function isThreadStopped(thread: string, wasSignaled: boolean): boolean {
   const stat = readFileSync(`${thread}/stat`, 'latin1');
   const state = stat.charAt(stat.lastIndexOf(')') + 2);
-  return /[TtZXx]/.test(state) || (isTold && state === 'D' && vforks.test(readFileSync(`${thread}/wchan`, 'latin1')));
+  return (
+    /[TtZXx]/.test(state) ||
+    (wasSignaled && state === 'D' && vforkWaitPattern.test(readFileSync(`${thread}/wchan`, 'latin1')))
+  );
 }

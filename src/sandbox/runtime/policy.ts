@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { hideRestricted } from '../files/system-files.ts';
-import { realOf } from '../files/visible-files.ts';
+import { tryRealpath } from '../files/visible-files.ts';
 import { SandboxError } from '../sandbox.ts';
 
-/** Where Linux and macOS keep people's files. The runtime shows everything that it is not told to hide. */
+/** Folders where Linux and macOS keep user files. The runtime exposes everything that is not explicitly hidden. */
 const privateRoots = [
   '/Users',
   '/Volumes',
@@ -18,24 +18,28 @@ const privateRoots = [
   '/var/tmp',
 ];
 
-/** The runtime lets every command write here, so attempts could change each other's files. */
-const sharedByRuntime = ['/tmp/claude', '/private/tmp/claude'];
+/** By default the runtime lets every command write here, so attempts could change each other's files. */
+const runtimeSharedDirs = ['/tmp/claude', '/private/tmp/claude'];
 
-/** @throws SandboxError if the runtime would take a path for a pattern, and so hide something else. */
-export async function hiddenPaths(own: readonly string[]): Promise<readonly string[]> {
+/**
+ * Returns the real paths to hide.
+ * @throws SandboxError if a path contains glob characters, because the runtime would then hide something else.
+ */
+export async function findHiddenPaths(extraPaths: readonly string[]): Promise<readonly string[]> {
   const restricted = process.getuid?.() === 0 ? await hideRestricted(['/etc']) : [];
-  const paths = [...privateRoots, tmpdir(), ...own, ...restricted.map(({ path }) => path)];
-  const real = await realPaths(paths);
-  const pattern = real.find((path) => /[*?[\]]/.test(path));
-  if (pattern !== undefined) throw new SandboxError(`it cannot hide ${pattern}, whose name has one of * ? [ ]`);
+  const paths = [...privateRoots, tmpdir(), ...extraPaths, ...restricted.map(({ path }) => path)];
+  const real = await existingRealPaths(paths);
+  const globLikePath = real.find((path) => /[*?[\]]/.test(path));
+  if (globLikePath !== undefined)
+    throw new SandboxError(`it cannot hide ${globLikePath}, whose name has one of * ? [ ]`);
   return real;
 }
 
-export const realPaths = async (paths: readonly string[]): Promise<readonly string[]> => [
-  ...new Set(await Promise.all(paths.filter((path) => existsSync(path)).map(realOf))),
+export const existingRealPaths = async (paths: readonly string[]): Promise<readonly string[]> => [
+  ...new Set(await Promise.all(paths.filter((path) => existsSync(path)).map(tryRealpath))),
 ];
 
-export interface Policy {
+export interface RuntimePolicy {
   readonly hidden: readonly string[];
   readonly readable: readonly string[];
   readonly writable: readonly string[];
@@ -44,8 +48,8 @@ export interface Policy {
   readonly allowsServers: boolean;
 }
 
-/** The runtime's settings file. The peer's own proxy decides about hosts, so both sandboxes have the same rules. */
-export const settingsFor = ({ hidden, readable, writable, proxyPort, allowsServers }: Policy) => ({
+/** Builds the runtime's settings file. The peer's proxy enforces the host rules, so both sandboxes behave the same. */
+export const toRuntimeSettings = ({ hidden, readable, writable, proxyPort, allowsServers }: RuntimePolicy) => ({
   network: {
     allowedDomains: [],
     deniedDomains: [],
@@ -58,8 +62,8 @@ export const settingsFor = ({ hidden, readable, writable, proxyPort, allowsServe
     denyRead: hidden,
     allowRead: [...readable, ...writable],
     allowWrite: writable,
-    denyWrite: sharedByRuntime,
-    // The peer never runs git with the settings of a clone.
+    denyWrite: runtimeSharedDirs,
+    // Safe, because the peer never runs git with a clone's config.
     allowGitConfig: true,
   },
 });

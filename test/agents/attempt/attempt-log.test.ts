@@ -2,7 +2,7 @@ import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { AttemptLogs } from '../../../src/agents/attempt/attempt-log.ts';
-import type { LogPiece } from '../../../src/protocol/agent.ts';
+import type { LogChunk } from '../../../src/protocol/agent.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../support.ts';
 
@@ -14,7 +14,7 @@ beforeEach(() => {
   logs = new AttemptLogs(folder.path);
 });
 
-const read = async (offset: number, limitBytes = 1_000, attempt = 1): Promise<LogPiece> => {
+const read = async (offset: number, limitBytes = 1_000, attempt = 1): Promise<LogChunk> => {
   const piece = await logs.read({ task, attempt, offset, limitBytes });
   if ('unavailable' in piece) throw new Error(piece.unavailable);
   return piece;

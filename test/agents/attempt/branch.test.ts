@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
-import { branchOf, type TaskBody } from '../../../src/protocol/record.ts';
+import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
 import type { CommitId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import { usePc, validMs, writes } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
@@ -16,7 +16,7 @@ describe('the task’s branch', () => {
   test('is replaced if an earlier attempt pushes it while this one works', async () => {
     const task = pc.task();
     const earlier = await pushed(jobFor(task, 1));
-    const ref = `refs/heads/${branchOf(task)}`;
+    const ref = `refs/heads/${resultBranchOf(task)}`;
     person(pc.origin, 'update-ref', '-d', ref);
     const { agents, reports, job } = pc.start('echo c > c.txt', jobFor(task, 2));
     await reports.wait('ready');
@@ -47,7 +47,7 @@ describe('the task’s branch', () => {
 
   test('is left alone if somebody else has pushed it, and the task fails', async () => {
     const task = pc.task();
-    const theirs = pc.personPushes({}, branchOf(task));
+    const theirs = pc.personPushes({}, resultBranchOf(task));
     const { reports } = pc.start(writes, jobFor(task));
     expect(await reports.wait('failed')).toMatchObject({
       final: true,
@@ -61,7 +61,7 @@ describe('the task’s branch', () => {
     await reports.wait('ready');
     let theirs = '';
     pc.forge.beforePush = () => {
-      theirs = pc.personPushes({}, branchOf(job.task));
+      theirs = pc.personPushes({}, resultBranchOf(job.task));
     };
     agents.publish(job.run, 'push', validMs);
     expect(await reports.wait('failed')).toMatchObject({
@@ -97,7 +97,7 @@ describe('the branch for an issue', () => {
 
   test('is left alone if somebody else has pushed it, and the result gets another one', async () => {
     const task = pc.task(issue);
-    const theirs = pc.personPushes({}, branchOf(task));
+    const theirs = pc.personPushes({}, resultBranchOf(task));
     const { branch, commit } = await pc.start(writes, jobFor(task)).published();
     expect(branch).toMatch(/^peer\/issue-7-[0-9a-f]{8}$/);
     expect(person(pc.origin, 'rev-parse', branch)).toBe(commit);
@@ -106,7 +106,7 @@ describe('the branch for an issue', () => {
 
   test('is the same other one for the next attempt, which needs no agent', async () => {
     const task = pc.task(issue);
-    pc.personPushes({}, branchOf(task));
+    pc.personPushes({}, resultBranchOf(task));
     const { branch, commit } = await pc.start(writes, jobFor(task)).published();
     pc.opensPullRequests();
     const publication = { commit: commit ?? ('' as CommitId), expectedTip: null };

@@ -17,7 +17,7 @@ test('a small change costs no more git commands and questions than before', asyn
   using calls = new GitCalls();
   pc.opensPullRequests();
   // Like each running peer, this one knows a secret, and looks for it in every commit.
-  secrets.learn('the key of this peer', 'k3y'.repeat(12));
+  secrets.register('the key of this peer', 'k3y'.repeat(12));
   const costOf = async (number: number) => {
     const url = `https://github.com/acme/widgets/issues/${number}`;
     const task = pc.task({

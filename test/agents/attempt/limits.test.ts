@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { noSandboxes } from '../../../src/sandbox/sandbox.ts';
-import { sharing } from '../../../src/sandbox/sharing.ts';
+import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
+import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
 
@@ -8,7 +8,7 @@ const pc = usePc();
 
 test('an agent whose tests start too many processes is told why they were stopped, and can fix it', async () => {
   const limits = { tasks: 100, memoryBytes: null };
-  const sandboxes = await sharing(noSandboxes, { passEnv: [], allowPaths: [], limits }, {});
+  const sandboxes = await withSharedAccess(noSandboxFactory, { passEnv: [], allowPaths: [], limits }, {});
   const verify = '[ -e calm ] || { i=0; while [ $i -lt 200 ]; do sleep 300 & i=$((i+1)); done; wait; }';
   // The agent reads what it is told on standard input.
   const agent = 'echo b > b.txt; if grep "at most 100 are allowed"; then echo > calm; fi';

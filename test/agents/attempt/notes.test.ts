@@ -28,8 +28,8 @@ describe('what people say while a command works', () => {
   test('is the beginning of its next run, before anything is tested or published', async () => {
     const attempt = pc.start(listens(), jobFor(pc.task({ verify: 'echo tested >> "$PWD/../tested"' })));
     await attempt.said('run 0');
-    attempt.agents.tell(attempt.job.run, left);
-    attempt.agents.tell(attempt.job.run, right);
+    attempt.agents.deliverNote(attempt.job.run, left);
+    attempt.agents.deliverNote(attempt.job.run, right);
     expect((await attempt.reports.wait('heard', 2)).keys).toEqual(['one', 'comment-7']);
     allow('end');
     await attempt.published();
@@ -46,7 +46,7 @@ describe('what people say while a command works', () => {
     allow('end');
     const attempt = pc.start(listens(), jobFor(pc.task({ verify })));
     await attempt.said(`verifying: ${verify}`);
-    attempt.agents.tell(attempt.job.run, left);
+    attempt.agents.deliverNote(attempt.job.run, left);
     await attempt.reports.wait('heard');
     allow('tested');
     await attempt.published();
@@ -57,8 +57,8 @@ describe('what people say while a command works', () => {
     allow('end');
     const attempt = pc.start(listens());
     await attempt.reports.wait('ready');
-    attempt.agents.tell(attempt.job.run, left);
-    attempt.agents.tell('another/1' as RunId, left);
+    attempt.agents.deliverNote(attempt.job.run, left);
+    attempt.agents.deliverNote('another/1' as RunId, left);
     await attempt.published();
     expect(promised(attempt)).toEqual([]);
   });

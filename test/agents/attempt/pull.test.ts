@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Source, Task } from '../../../src/protocol/record.ts';
+import type { Task, TaskSource } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, person, savedWork } from '../support.ts';
@@ -7,7 +7,7 @@ import { jobFor, person, savedWork } from '../support.ts';
 const pc = usePc();
 const branch = 'peer/issue-7';
 
-type PullSource = Extract<Source, { type: 'pull' }>;
+type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
 const pullTask = (changes: Partial<PullSource> = {}): Task =>
   pc.task({

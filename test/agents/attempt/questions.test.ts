@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { questionIn } from '../../../src/agents/attempt/questions.ts';
+import { parseQuestion } from '../../../src/agents/attempt/questions.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -12,7 +12,9 @@ describe('a question', () => {
     ['The text says "QUESTION: x".', null],
     ['QUESTION:', null],
     [null, null],
-  ])('is read from the end of the last message: %j', (summary, question) => expect(questionIn(summary)).toBe(question));
+  ])('is read from the end of the last message: %j', (summary, question) =>
+    expect(parseQuestion(summary)).toBe(question),
+  );
 
   test.each(['echo half > b.txt; echo Which client?; exit 10', 'echo half > b.txt; echo "QUESTION: Which client?"'])(
     'ends the attempt, whose work is saved: %s',

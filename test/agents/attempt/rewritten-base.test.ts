@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/protocol/record.ts';
-import { branchOf } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/record.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, person, savedWork } from '../support.ts';
 
@@ -27,7 +27,8 @@ beforeEach(() => {
 });
 
 /** Everything that the branch brings into the repository. */
-const brings = (task: Task): readonly string[] => person(pc.origin, 'rev-list', `main..${branchOf(task)}`).split('\n');
+const brings = (task: Task): readonly string[] =>
+  person(pc.origin, 'rev-list', `main..${resultBranchOf(task)}`).split('\n');
 
 describe('commits that were removed from the base while the agent worked do not come back', () => {
   test.each([

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitError } from '../../../src/git/git.ts';
 import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
-import { branchOf } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/record.ts';
 import { git } from '../../support/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { usePc, validMs, writes } from '../pc.ts';
@@ -35,7 +35,7 @@ describe('a job', () => {
     agents.publish(job.run, 'push', validMs);
     expect(await reports.wait('done')).toEqual({
       type: 'done',
-      result: { branch: branchOf(job.task), commit: ready.commit, pullRequest: null },
+      result: { branch: resultBranchOf(job.task), commit: ready.commit, pullRequest: null },
       costUsd: null,
     });
     expect(pc.onBranch(job.task, 'log', '-1', '--format=%H %s')).toBe(`${ready.commit} Add a file`);
@@ -125,7 +125,7 @@ describe('a network error', () => {
     const { commit } = await reports.wait('ready');
     pc.forge.beforePush = () => {
       const clone = join(pc.home, 'work', pc.clones()[0] ?? '', 'publish.git');
-      person(clone, 'push', '--quiet', pc.origin, `${commit}:refs/heads/${branchOf(job.task)}`);
+      person(clone, 'push', '--quiet', pc.origin, `${commit}:refs/heads/${resultBranchOf(job.task)}`);
       throw network;
     };
     agents.publish(job.run, 'push', validMs);
@@ -239,7 +239,7 @@ describe('the aptitude of this PC for a repository', () => {
 
 test('on a PC with several agents, the one that the job names works on it', async () => {
   const second = Object.assign(new CommandExecutor('echo b > second.txt'), { name: 'second' });
-  const { published } = pc.start(writes, { ...jobFor(pc.task()), agent: 'second' }, { next: [second] });
+  const { published } = pc.start(writes, { ...jobFor(pc.task()), agent: 'second' }, { extraExecutors: [second] });
   const { commit } = await published();
   expect(git(pc.origin, 'ls-tree', '--name-only', commit ?? '')).toContain('second.txt');
 });

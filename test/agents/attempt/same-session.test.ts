@@ -5,7 +5,7 @@ import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/ex
 import { claudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
-import { branchOf, type Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import type { BlobId } from '../../../src/protocol/values/ids.ts';
 import { textOf } from '../../support/messages-api/call.ts';
 import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';
@@ -22,7 +22,7 @@ const reviewOf = (first: Task, savedSession: SavedWork | null): Task =>
   pc.task({
     prompt: 'Comment 101: why b?',
     source: {
-      ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch: branchOf(first), why: 'reviews' },
+      ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch: resultBranchOf(first), why: 'reviews' },
       threads: [101],
     },
     ...(savedSession && { savedSession }),
@@ -56,7 +56,7 @@ describe('a follow-up on a pull request', () => {
   test('continues the session of the work before it, and learns what has changed since', async () => {
     await using api = await new MessagesApi(writesThenAnswers, [apiKey]).start();
     const { task, saved } = await publishedBy(anthropic(api));
-    pc.personPushes({ 'theirs.txt': 'by a person\n' }, branchOf(task));
+    pc.personPushes({ 'theirs.txt': 'by a person\n' }, resultBranchOf(task));
     await answered(pc.start(anthropic(api), jobFor(reviewOf(task, saved))));
     const said = api.calls.at(-1)?.messages.map(({ content }) => textOf(content)) ?? [];
     expect(said[0]).toContain('Please add b.txt.');
@@ -90,7 +90,7 @@ describe('a follow-up on a pull request', () => {
     const claude = new ClaudeCodeExecutor(claudeCodeSettings({ ...env, ANTHROPIC_BASE_URL: 'http://127.0.0.1:9' }));
     pc.opensPullRequests();
     const task = pc.task();
-    pc.personPushes({ 'work.txt': 'first\n' }, branchOf(task));
+    pc.personPushes({ 'work.txt': 'first\n' }, resultBranchOf(task));
     const first = pc.start(claude, jobFor(reviewOf(task, null)));
     await answered(first);
     const saved = savedWork(first.job.task, first.reports.lastCheckpoint);

@@ -9,7 +9,7 @@ const { pc, start } = useVerify();
 
 /** As an agent gets it by `passEnv`. */
 const key = `sk-proj-${'SECRET7'.repeat(5)}`;
-beforeAll(() => secrets.learnVariables({ OPENAI_API_KEY: key, NODE_ENV: 'production' }));
+beforeAll(() => secrets.registerVariables({ OPENAI_API_KEY: key, NODE_ENV: 'production' }));
 
 const base64 = Buffer.from(`key: ${key}`).toString('base64');
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { AgentRuns, type AgentRunsParts } from '../../../src/agents/attempt/agent-runs.ts';
+import { AgentRuns, type AgentRunsDeps } from '../../../src/agents/attempt/agent-runs.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
@@ -9,9 +9,9 @@ afterEach(() => vi.restoreAllMocks());
 test('a night with the lid closed is not taken from the time of an attempt', async () => {
   await inVirtualTime(async (pass) => {
     const limits = { wallMs: 3_600_000, idleMs: 600_000, budgetUsd: null };
-    const job = { task: { body: { limits } }, attempt: 1, spendableUsd: null } as unknown as AgentRunsParts['job'];
+    const job = { task: { body: { limits } }, attempt: 1, spendableUsd: null } as unknown as AgentRunsDeps['job'];
     const { signal } = new AbortController();
-    const runs = new AgentRuns({ job, signal, sandbox: noSandbox, markPrefix: 'x', onEvent: () => {} });
+    const runs = new AgentRuns({ job, signal, sandbox: noSandbox, processTagPrefix: 'x', onEvent: () => {} });
     const run = async (): ReturnType<Executor['run']> => {
       pass(600_000);
       // On a Mac, this clock goes on while the PC sleeps, but no timer runs.
@@ -22,6 +22,6 @@ test('a night with the lid closed is not taken from the time of an attempt', asy
     };
     const executor = { name: 'x', session: null, usable: async () => ({ usable: true }), run } satisfies Executor;
     await runs.run(executor, { places: {} } as Parameters<AgentRuns['run']>[1]);
-    expect(runs.leftMs).toBeCloseTo(2_400_000, -4);
+    expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
   });
 });

@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { accountOf } from '../../../src/agents/executors/account.ts';
+import { accountHashOf } from '../../../src/agents/executors/account.ts';
 import { useFolder } from '../support.ts';
 
 const folder = useFolder();
 
 test('each API key has its own account id, which does not reveal the key', async () => {
-  const account = (executor: string, key: string) => accountOf(executor, { ANTHROPIC_API_KEY: key });
+  const account = (executor: string, key: string) => accountHashOf(executor, { ANTHROPIC_API_KEY: key });
   for (const executor of ['anthropic', 'claude-code']) {
     const first = await account(executor, 'sk-first');
     expect(first).toMatch(/^[0-9a-f]{16}$/);
@@ -20,7 +20,7 @@ test('a plan login keeps its account id until another person logs in', async () 
   const loggedIn = (accountUuid: string, login: string) => {
     const config = { oauthAccount: { accountUuid }, login };
     writeFileSync(join(folder.path, '.claude.json'), JSON.stringify(config));
-    return accountOf('claude-code', { HOME: folder.path });
+    return accountHashOf('claude-code', { HOME: folder.path });
   };
   const ann = await loggedIn('ann', 'in the morning');
   expect(ann).not.toBeNull();
@@ -29,5 +29,5 @@ test('a plan login keeps its account id until another person logs in', async () 
 });
 
 test('the token of a plan gives no account id, because only Claude Code may read it', async () => {
-  expect(await accountOf('claude-code', { HOME: folder.path, CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01' })).toBeNull();
+  expect(await accountHashOf('claude-code', { HOME: folder.path, CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01' })).toBeNull();
 });

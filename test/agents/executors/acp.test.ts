@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { AcpExecutor } from '../../../src/agents/executors/acp/executor.ts';
-import type { Words } from '../../../src/agents/executors/executor.ts';
+import type { NoteChannel } from '../../../src/agents/executors/executor.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { contractOf } from '../../contracts/model-executor.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -56,12 +56,12 @@ test.each(['forgetful', 'refused'])('a session that cannot go on (%s) begins ane
 });
 
 test('what people say is passed on once the running tool has ended', async () => {
-  const [heard, speaker] = [[] as string[], Promise.withResolvers<Parameters<Words['listen']>[0]>()];
-  const listen: Words['listen'] = (tell) => {
+  const [heard, speaker] = [[] as string[], Promise.withResolvers<Parameters<NoteChannel['subscribe']>[0]>()];
+  const listen: NoteChannel['subscribe'] = (tell) => {
     speaker.resolve(tell);
     return () => {};
   };
-  const run = bench.run(agent('listens'), { words: { listen, heard: (key) => heard.push(key) } });
+  const run = bench.run(agent('listens'), { words: { subscribe: listen, acknowledge: (key) => heard.push(key) } });
   await waitFor('the tool', () => bench.read('begun.txt') !== null, bench.progress);
   (await speaker.promise)({ key: 'one', text: 'Take the left one.' });
   writeFileSync(join(bench.cwd, 'go.txt'), '');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Driven, drive, type RunOutcome } from '../../../src/agents/executors/cli/driver.ts';
+import { type DrivableAgent, driveAgent, type RunOutcome } from '../../../src/agents/executors/cli/driver.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { useBench } from '../../contracts/executor.ts';
 
@@ -8,8 +8,8 @@ const again = (afterMs = 0): RunOutcome => ({ type: 'again', reason: 'overloaded
 
 /** An agent that ends its starts like this, and keeps what each was given. */
 function agentWith(...outcomes: RunOutcome[]) {
-  const starts: { readonly resumed: string | null; readonly text: string; readonly wallMs: number }[] = [];
-  const agent: Driven = {
+  const starts: { readonly resumedId: string | null; readonly text: string; readonly wallMs: number }[] = [];
+  const agent: DrivableAgent = {
     name: 'It',
     backoffMs: [20, 20],
     savedSession: async () => 'one',
@@ -18,7 +18,7 @@ function agentWith(...outcomes: RunOutcome[]) {
       return outcomes.shift() ?? { type: 'finished', summary: null };
     },
   };
-  const run: Executor['run'] = (context, onEvent) => drive(agent, context, onEvent);
+  const run: Executor['run'] = (context, onEvent) => driveAgent(agent, context, onEvent);
   return { starts, executor: { name: 'it', session: null, usable: async () => ({ usable: true }) as const, run } };
 }
 
@@ -27,7 +27,7 @@ test('each further try gets only what is left of the time limit', async () => {
   expect(await bench.run(executor, { limits: { wallMs: 600_000 } })).toMatchObject({ type: 'finished' });
   const limits = starts.map(({ wallMs }) => wallMs);
   expect(limits).toEqual([...new Set(limits)].toSorted((a, b) => b - a));
-  expect(starts.map(({ resumed }) => resumed)).toEqual([null, 'one', 'one']);
+  expect(starts.map(({ resumedId }) => resumedId)).toEqual([null, 'one', 'one']);
 });
 
 test.each([

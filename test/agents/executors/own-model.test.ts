@@ -4,7 +4,12 @@ import { anthropicSettings } from '../../../src/agents/executors/anthropic/setti
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
 import { claudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import { PriceList } from '../../../src/agents/executors/gate/prices.ts';
-import { isFree, objectionTo, ownModel, serverTrouble } from '../../../src/agents/executors/own-model.ts';
+import {
+  checkServerReachable,
+  isFreeModel,
+  rejectSystemMessages,
+  selfHostedModelFromEnv,
+} from '../../../src/agents/executors/own-model.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { OwnServer } from '../../support/own-server.ts';
 import { useFolder } from '../support.ts';
@@ -66,10 +71,12 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
 
 test('a system message is refused in the middle of a conversation, in words that Claude Code understands', () => {
   const objection = (...roles: string[]): string | null =>
-    objectionTo(Buffer.from(JSON.stringify({ system: 'Be brief.', messages: roles.map((role) => ({ role })) })));
+    rejectSystemMessages(
+      Buffer.from(JSON.stringify({ system: 'Be brief.', messages: roles.map((role) => ({ role })) })),
+    );
   expect(objection('user', 'assistant', 'user')).toBeNull();
   expect(objection('user', 'system')).toMatch(/^Unexpected role "system"/);
-  expect(objectionTo(Buffer.from('no JSON'))).toBeNull();
+  expect(rejectSystemMessages(Buffer.from('no JSON'))).toBeNull();
 });
 
 test('a server that is switched off is no failure of the task, and people are told to start it', async () => {
@@ -90,7 +97,9 @@ test('a server that does not speak https is asked for by https', async () => {
   await using server = await serverOf('true');
   const { host } = new URL(server.url);
   const fix = `start the server of your model: ${host} cannot be reached by https, perhaps by http`;
-  expect(await serverTrouble({ name: 'qwen3', url: `https://${host}` })).toMatchObject({ why: { fixes: [fix] } });
+  expect(await checkServerReachable({ name: 'qwen3', url: `https://${host}` })).toMatchObject({
+    why: { fixes: [fix] },
+  });
 });
 
 test.each([
@@ -103,11 +112,11 @@ test.each([
   ['https://gateway.example.org', false],
   ['https://8.8.8.8', false],
 ])('a model at %s costs nothing: %s', (url, expected) => {
-  expect(isFree(ownModel(envOf(url)), new PriceList())).toBe(expected);
+  expect(isFreeModel(selfHostedModelFromEnv(envOf(url)), new PriceList())).toBe(expected);
 });
 
 test('Claude behind a gateway keeps its models and its price', () => {
   for (const ANTHROPIC_MODEL of ['opus', 'claude-sonnet-5-5', 'eu.anthropic.claude-opus-5-6-v1:0', ''])
-    expect(ownModel({ ANTHROPIC_BASE_URL: 'http://127.0.0.1:4000', ANTHROPIC_MODEL })).toBeNull();
-  expect(ownModel({ ANTHROPIC_MODEL: model })).toBeNull();
+    expect(selfHostedModelFromEnv({ ANTHROPIC_BASE_URL: 'http://127.0.0.1:4000', ANTHROPIC_MODEL })).toBeNull();
+  expect(selfHostedModelFromEnv({ ANTHROPIC_MODEL: model })).toBeNull();
 });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { chooseExecutor } from '../../../src/agents/executors/choose.ts';
-import { noPersonal, readPersonal } from '../../../src/agents/specialists/personal.ts';
+import { emptyPersonalConfig, readPersonalConfig } from '../../../src/agents/specialists/personal.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import type { Confine } from '../../../src/sandbox/sandbox.ts';
 import { useBench } from '../../contracts/executor.ts';
@@ -12,7 +12,7 @@ const bench = useBench();
 const home = useFolder();
 const token = 'f3Kq81zLm0PwXv7TbN52';
 const read = (agent: string, ...wanted: string[]) =>
-  readPersonal(wanted, { HOME: home.path, WIKI: `w${token}` }, agent);
+  readPersonalConfig(wanted, { HOME: home.path, WIKI: `w${token}` }, agent);
 
 beforeEach(() => {
   const tracker = { type: 'http', url: 'https://tracker.example/mcp', headers: { Authorization: `Bearer ${token}` } };
@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 
 test('by default an agent gets nothing', async () => {
-  expect(await read('claude-code')).toEqual(noPersonal);
+  expect(await read('claude-code')).toEqual(emptyPersonalConfig);
 });
 
 test('an agent gets the instructions for its own program, and all skills', async () => {
@@ -45,14 +45,14 @@ test('only the servers that are named are there, their secrets are kept, and a m
   expect(Object.keys(servers)).toEqual(['tracker', 'wiki']);
   expect(servers.wiki).toEqual({ command: 'wiki', args: [], env: { WIKI: `w${token}` } });
   expect([hosts, missing]).toEqual([['tracker.example'], ['mcp:other']]);
-  expect(secrets.hideKnown(`it is ${token}`)).not.toContain(token);
+  expect(secrets.redactRegistered(`it is ${token}`)).not.toContain(token);
 });
 
 test('a password among the arguments of a server is a secret too', async () => {
   const db = { command: 'server', args: ['postgresql://app:Xk29fjq0Lm3z@db.example/x'] };
   writeFiles(home.path, { '.claude.json': JSON.stringify({ mcpServers: { db } }) });
   await read('claude-code', 'mcp:db');
-  expect(secrets.hideKnown('it is Xk29fjq0Lm3z')).not.toContain('Xk29');
+  expect(secrets.redactRegistered('it is Xk29fjq0Lm3z')).not.toContain('Xk29');
 });
 
 test('a chosen agent gets the instructions after its specialist’s, and may reach its servers', async () => {

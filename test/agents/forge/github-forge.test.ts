@@ -250,8 +250,8 @@ test.each([false, true])('the pictures of an issue are loaded (private repositor
   const issues = [{ number: 7, title: 'The button', body }];
   await using setup = await Setup.start({ isPrivate, issues, pictures: { [id]: bytes } });
   // GitHub says that it is a PNG, because of its name.
-  expect(await setup.forge().picture(7, id)).toEqual({ bytes, type: 'gif' });
-  expect(await setup.forge().picture(7, 'ffff')).toBeNull();
+  expect(await setup.forge().fetchImage(7, id)).toEqual({ bytes, type: 'gif' });
+  expect(await setup.forge().fetchImage(7, 'ffff')).toBeNull();
 });
 
 test('the pictures of a review and of its comments on lines are loaded in a private repository', async () => {
@@ -266,14 +266,14 @@ test('the pictures of a review and of its comments on lines are loaded in a priv
   setup.github.discussion().comment({ ...said('a1'), path: 'a.txt', replyTo: null });
   setup.github.discussion().review({ ...said('b2'), state: 'COMMENTED' });
   for (const id of ['a1', 'b2'])
-    expect(await setup.forge().picture(pullRequest?.number ?? 0, id)).toEqual({ bytes, type: 'gif' });
+    expect(await setup.forge().fetchImage(pullRequest?.number ?? 0, id)).toEqual({ bytes, type: 'gif' });
 });
 
 test.each([false, true])('the files of an issue are loaded (private repository: %s)', async (isPrivate) => {
   await using setup = await Setup.start({ isPrivate, files: { '1/crash.log': 'It broke.' } });
   const { serverUrl } = setup.github;
   const load = async (address: string) => {
-    const bytes = await setup.forge().file(address);
+    const bytes = await setup.forge().fetchAttachment(address);
     return bytes && Buffer.from(bytes).toString();
   };
   expect(await load(`${serverUrl}/user-attachments/files/1/crash.log`)).toBe('It broke.');
@@ -286,19 +286,21 @@ test.each([false, true])('the files of an issue are loaded (private repository: 
 test('a login is not used to load a file for a public repository, because a stranger may have named it', async () => {
   const files = { '1/secret.log': 'The secret.' };
   await using setup = await Setup.start({ files: {} }, undefined, Date.now, [{ isPrivate: true, files }]);
-  expect(await setup.forge().file(`${setup.github.serverUrl}/user-attachments/files/1/secret.log`)).toBeNull();
+  expect(
+    await setup.forge().fetchAttachment(`${setup.github.serverUrl}/user-attachments/files/1/secret.log`),
+  ).toBeNull();
 });
 
 test('a login that may only read is refused before an agent starts', async () => {
   await using setup = await Setup.start();
-  await setup.forge().requireRights();
-  await expect(setup.forge('reader-token').requireRights()).rejects.toMatchObject({ code: 'forbidden' });
+  await setup.forge().assertCanPublish();
+  await expect(setup.forge('reader-token').assertCanPublish()).rejects.toMatchObject({ code: 'forbidden' });
 });
 
 test('an archived repository is refused before an agent works, because nobody can push to it', async () => {
   await using setup = await Setup.start({ settings: { archived: true } });
   const remedy = { by: 'person', fix: 'unarchive it in its settings' };
-  await expect(setup.forge().requireRights()).rejects.toMatchObject({ remedy });
+  await expect(setup.forge().assertCanPublish()).rejects.toMatchObject({ remedy });
 });
 
 test('a draft can be marked as ready for review, also twice, unless a person has made it a draft', async () => {

@@ -59,7 +59,7 @@ export class Setup implements AsyncDisposable {
 
   /** Retries after 1 ms, so that tests stay fast. */
   api(token: string | null = 'good-token'): GitHub {
-    return new GitHub(gitHubSettings(this.env(token)), { pausesMs: [1, 1] });
+    return new GitHub(gitHubSettings(this.env(token)), { retryDelaysMs: [1, 1] });
   }
 
   forgeOf(env: Environment): GitHubForge {

@@ -1,9 +1,9 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { checkPlace } from '../../../src/agents/intake/place.ts';
-import { originOf, parseRepository } from '../../../src/agents/intake/repository.ts';
-import { identityFor } from '../../../src/agents/publish/identity.ts';
+import { checkTarget } from '../../../src/agents/intake/place.ts';
+import { parseRepository, readOriginRepository } from '../../../src/agents/intake/repository.ts';
+import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
 import { folderId } from '../../../src/git/folder-id.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
@@ -30,7 +30,7 @@ afterEach(() => {
 });
 
 const parse = (text: string) => parseRepository(text, { cwd: checkout, host, env: {} });
-const origin = () => originOf(checkout, { host, env: {} });
+const origin = () => readOriginRepository(checkout, { host, env: {} });
 const here = (path: string) => ({ type: 'path', path, host, folder: folderId(path) ?? undefined });
 const addRemote = (name: string, url: string): void => void git(checkout, 'remote', 'add', name, url);
 
@@ -95,8 +95,8 @@ test('a bare repository is one even if git is told not to look for such reposito
   const bare = makeBareRepository(join(folder.path, 'shared.git'), { 'src/a.txt': 'a\n' });
   const repository = await parse(bare);
   expect(repository).toEqual(here(bare));
-  expect(await checkPlace({}, { repository, base: null, path: 'src' })).toEqual({ type: 'there' });
-  expect(await identityFor(repository)).toMatchObject({ name: 'Ada' });
+  expect(await checkTarget({}, { repository, base: null, path: 'src' })).toEqual({ type: 'there' });
+  expect(await readGitIdentity(repository)).toMatchObject({ name: 'Ada' });
 });
 
 test.runIf(process.getuid?.() === 0)(

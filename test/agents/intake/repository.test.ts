@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { originOf, parseIssue, parseRepository } from '../../../src/agents/intake/repository.ts';
+import { parseIssue, parseRepository, readOriginRepository } from '../../../src/agents/intake/repository.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 
@@ -106,7 +106,7 @@ describe('anything else is rejected with the fix', () => {
 });
 
 describe('the origin of a folder', () => {
-  const origin = (env = {}) => originOf(folder, { host, env });
+  const origin = (env = {}) => readOriginRepository(folder, { host, env });
 
   test.each([
     ['git@github.com:acme/widgets.git', github('acme', 'widgets')],
@@ -123,7 +123,11 @@ describe('the origin of a folder', () => {
     mkdirSync(join(folder, 'clone', 'src'), { recursive: true });
     git(join(folder, 'clone'), 'init', '--quiet');
     git(join(folder, 'clone'), 'remote', 'add', 'origin', '../x.git');
-    expect(await originOf(join(folder, 'clone', 'src'), { host, env: {} })).toMatchObject({ type: 'path', path, host });
+    expect(await readOriginRepository(join(folder, 'clone', 'src'), { host, env: {} })).toMatchObject({
+      type: 'path',
+      path,
+      host,
+    });
   });
 
   test('that is missing is reported with the fix', async () => {

@@ -7,8 +7,8 @@ const never = new AbortController().signal;
 async function granted(): Promise<{ validAt(clocks: Clocks): boolean }> {
   let now: Clocks = { monoMs: 0, wallMs: 0 };
   const grants = new Grants(() => now);
-  const waiting = grants.next('push', never);
-  grants.give('push', 10_000);
+  const waiting = grants.waitFor('push', never);
+  grants.deliver('push', 10_000);
   const grant = await waiting;
   return {
     validAt: (clocks) => {
@@ -37,9 +37,9 @@ describe('a grant', () => {
 
   it('for another step than the requested one is dropped', async () => {
     const grants = new Grants();
-    const waiting = grants.next('open', never);
-    grants.give('push', 10_000);
-    grants.give('open', 5_000);
+    const waiting = grants.waitFor('open', never);
+    grants.deliver('push', 10_000);
+    grants.deliver('open', 5_000);
     expect((await waiting).isValid()).toBe(true);
   });
 });

@@ -34,7 +34,7 @@ async function onGitHub(repository: Partial<FakeRepository> = {}, token: Partial
   });
   onTestFinished(() => github.close());
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 't' };
-  const api = new GitHub(gitHubSettings(env), { pausesMs: [] });
+  const api = new GitHub(gitHubSettings(env), { retryDelaysMs: [] });
   const prompts = join(pc.folder, 'prompts');
   const jobOf = (body: Partial<TaskBody> = {}): Job =>
     jobFor(pc.task({ repository: { type: 'github', ...name }, ...body }));

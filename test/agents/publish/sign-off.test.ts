@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { GitIdentity } from '../../../src/git/commit/commit.ts';
-import { branchOf, type Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
 
@@ -14,7 +14,7 @@ const signOffs = (task: Task): readonly string[] =>
     pc.origin,
     'log',
     '--format=%(trailers:key=Signed-off-by,valueonly,separator=%x2C);',
-    `main..${branchOf(task)}`,
+    `main..${resultBranchOf(task)}`,
   ).split('\n');
 
 async function publish(script: string, identity: GitIdentity): Promise<Task> {
@@ -34,7 +34,7 @@ describe('each published commit', () => {
   test('is not signed off otherwise, and does not look as if it were', async () => {
     const task = await publish(commits('-s'), ada);
     expect(signOffs(task)).toEqual([';', ';']);
-    expect(person(pc.origin, 'log', '--format=%B', `main..${branchOf(task)}`)).not.toMatch(/signed/i);
+    expect(person(pc.origin, 'log', '--format=%B', `main..${resultBranchOf(task)}`)).not.toMatch(/signed/i);
   });
 
   test('is not signed off for others', async () => {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { identityFor } from '../../../src/agents/publish/identity.ts';
+import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
 import { meshIdentity } from '../../../src/git/commit/commit.ts';
 import { useFolder } from '../support.ts';
 
@@ -31,7 +31,7 @@ const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
 
 test('commits are signed as the person’s own are', async () => {
   makeKey('');
-  expect(await identityFor(repository)).toMatchObject({
+  expect(await readGitIdentity(repository)).toMatchObject({
     ...{ name: 'Ada', signing: expect.arrayContaining([`user.signingkey=${key}.pub`, 'gpg.format=ssh']) },
   });
 });
@@ -42,23 +42,23 @@ test('a setting without a value means yes, and an empty one no, as in git', asyn
   const text = readFileSync(config, 'utf8');
   const who = `[user]\nname = Ada\nemail = ada@example.org\nsigningkey = ${key}.pub\n`;
   writeFileSync(config, text.replace('gpgsign = true', `gpgsign\n${who}`));
-  expect(await identityFor(repository)).toMatchObject({ name: 'Ada', signing: expect.any(Array) });
+  expect(await readGitIdentity(repository)).toMatchObject({ name: 'Ada', signing: expect.any(Array) });
   writeFileSync(config, text.replace('gpgsign = true', 'gpgsign ='));
-  expect(await identityFor(repository)).toEqual({ name: 'Ada', email: 'ada@example.org' });
+  expect(await readGitIdentity(repository)).toEqual({ name: 'Ada', email: 'ada@example.org' });
 });
 
 test('a key that needs its owner is not used, so that no finished work is lost', async () => {
   makeKey('a password');
-  expect(await identityFor(repository)).toEqual({ name: 'Ada', email: 'ada@example.org', isUnsigned: true });
+  expect(await readGitIdentity(repository)).toEqual({ name: 'Ada', email: 'ada@example.org', isUnsigned: true });
 });
 
 test('commits are signed off only in repositories for which the person allows it', async () => {
-  expect(await identityFor(repository, { 'acme/other': true })).not.toHaveProperty('signsOff');
-  expect(await identityFor(repository, { 'Acme/Widgets': false })).not.toHaveProperty('signsOff');
-  expect(await identityFor(repository, { 'Acme/Widgets': true })).toMatchObject({ name: 'Ada', signsOff: true });
+  expect(await readGitIdentity(repository, { 'acme/other': true })).not.toHaveProperty('signsOff');
+  expect(await readGitIdentity(repository, { 'Acme/Widgets': false })).not.toHaveProperty('signsOff');
+  expect(await readGitIdentity(repository, { 'Acme/Widgets': true })).toMatchObject({ name: 'Ada', signsOff: true });
 });
 
 test('nobody is signed off if git does not know the person', async () => {
   writeFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', '');
-  expect(await identityFor(repository, { 'acme/widgets': true })).toEqual(meshIdentity);
+  expect(await readGitIdentity(repository, { 'acme/widgets': true })).toEqual(meshIdentity);
 });

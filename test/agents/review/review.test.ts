@@ -71,7 +71,7 @@ test('what people say during the review reaches the agent, with the remarks', as
   const waits = `echo reading; until test -e '${file('said')}'; do sleep 0.05; done; ${remarks}`;
   const { agents, job, published, said, reports } = start(reviewer(waits));
   await said('command reviews the change: reading');
-  agents.tell(job.run, { key: 'one', by: null, at: wallMs(1_000), text: 'Take the left one.' });
+  agents.deliverNote(job.run, { key: 'one', by: null, at: wallMs(1_000), text: 'Take the left one.' });
   await reports.wait('heard');
   writeFileSync(file('said'), '');
   await published();
@@ -95,7 +95,7 @@ test('a change that people asked for during the review is reviewed too', async (
   const waits = `echo reading; until test -e '${file('said')}'; do sleep 0.05; done; echo NO REMARKS`;
   const { agents, job, published, said, reports } = start(reviewer(waits));
   await said('command reviews the change: reading');
-  agents.tell(job.run, { key: 'one', by: null, at: wallMs(1_000), text: 'Write it again.' });
+  agents.deliverNote(job.run, { key: 'one', by: null, at: wallMs(1_000), text: 'Write it again.' });
   await reports.wait('heard');
   writeFileSync(file('said'), '');
   await published();

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { chooseSpecialist, readCatalogue, withOwnSpecialist } from '../../../src/agents/specialists/catalogue.ts';
-import { noSpecialists, plainSpecialist } from '../../../src/agents/specialists/specialist.ts';
+import { chooseSpecialist, embedUserSpecialist, readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
+import { defaultSpecialist, noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { taskFor, useFolder } from '../support.ts';
 import { specialistFile, writeFiles } from './files.ts';
 
@@ -38,7 +38,7 @@ describe('a task', () => {
 
   it('gets an empty specialist if there are none at all', async () => {
     expect(await chooseSpecialist(taskFor('/r'), noSpecialists, repository())).toEqual({
-      specialist: plainSpecialist,
+      specialist: defaultSpecialist,
       notes: ['no specialist'],
     });
   });
@@ -117,7 +117,7 @@ describe('a specialist of one’s own', () => {
     own({ 'opus.md': specialistFile('opus', prompt, 'model: opus\n') });
     const said: string[] = [];
     const task = taskFor('/r', {
-      requires: await withOwnSpecialist(requiring('opus'), home(), (one) => said.push(one)),
+      requires: await embedUserSpecialist(requiring('opus'), home(), (one) => said.push(one)),
     });
     return { said, ...(await chooseSpecialist(task, await readCatalogue(elsewhere()), repository())) };
   }

@@ -2,8 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { builtInSpecialists, ownSpecialists, repositorySpecialists } from '../../../src/agents/specialists/folder.ts';
-import { problemText } from '../../../src/agents/specialists/specialist.ts';
+import {
+  readBuiltInSpecialists,
+  readRepositorySpecialists,
+  readUserSpecialists,
+} from '../../../src/agents/specialists/folder.ts';
+import { formatSpecialistProblem } from '../../../src/agents/specialists/specialist.ts';
 import { useFolder } from '../support.ts';
 import { specialistFile } from './files.ts';
 
@@ -17,13 +21,13 @@ beforeEach(() => {
   mkdirSync(outside);
 });
 const write = (name: string, text: string): void => writeFileSync(join(agents, name), text);
-const read = () => repositorySpecialists(join(folder.path, 'repository'));
+const read = () => readRepositorySpecialists(join(folder.path, 'repository'));
 const namesOf = async () => (await read()).specialists.map(({ name }) => name);
-const problemsOf = async () => (await read()).problems.map(problemText);
+const problemsOf = async () => (await read()).problems.map(formatSpecialistProblem);
 
 describe('the built-in specialists', () => {
   it('are five, and only frontend names a model', async () => {
-    const { specialists, problems } = await builtInSpecialists();
+    const { specialists, problems } = await readBuiltInSpecialists();
     expect(problems).toEqual([]);
     expect(Object.fromEntries(specialists.map(({ name, model }) => [name, model]))).toEqual({
       backend: null,
@@ -35,7 +39,7 @@ describe('the built-in specialists', () => {
   });
 
   it('say how to explore, test, stop and report, and can edit files and run commands', async () => {
-    for (const { prompt, tools, origin } of (await builtInSpecialists()).specialists) {
+    for (const { prompt, tools, origin } of (await readBuiltInSpecialists()).specialists) {
       expect(origin).toBe('built-in');
       for (const part of [
         /^## Find out first$/m,
@@ -54,8 +58,8 @@ describe('the built-in specialists', () => {
 describe('a folder of specialists', () => {
   it('that does not exist has no specialists and no problems', async () => {
     const none = { specialists: [], problems: [], skipped: [] };
-    expect(await ownSpecialists(join(folder.path, 'no-home'))).toEqual(none);
-    expect(await repositorySpecialists(outside)).toEqual(none);
+    expect(await readUserSpecialists(join(folder.path, 'no-home'))).toEqual(none);
+    expect(await readRepositorySpecialists(outside)).toEqual(none);
   });
 
   it('is read in the order of the file names, with its subfolders, and only visible Markdown files', async () => {
@@ -114,7 +118,7 @@ describe('a folder of specialists', () => {
     expect(await namesOf()).toHaveLength(1_000);
     expect(await problemsOf()).toEqual(['.claude/agents: more than 1000 files: the rest is left out']);
     // A peer does not start with a part of the person's own.
-    const own = await ownSpecialists(join(folder.path, 'repository', '.claude'));
+    const own = await readUserSpecialists(join(folder.path, 'repository', '.claude'));
     expect(own).toMatchObject({
       specialists: [],
       problems: [{ path: agents, message: 'more than 1000 files, the limit' }],
@@ -147,7 +151,7 @@ describe('a symbolic link', () => {
     writeFileSync(join(outside, 'agents', 'secret.md'), specialistFile('secret'));
     mkdirSync(other);
     symlinkSync(outside, join(other, '.claude'));
-    expect(await repositorySpecialists(other)).toEqual({
+    expect(await readRepositorySpecialists(other)).toEqual({
       specialists: [],
       problems: [{ path: '.claude/agents', line: null, message: left }],
       skipped: [],
@@ -172,7 +176,7 @@ describe('a symbolic link', () => {
     writeFileSync(join(outside, 'mine.md'), specialistFile('mine'));
     mkdirSync(join(folder.path, 'home', 'agents'), { recursive: true });
     symlinkSync(join(outside, 'mine.md'), join(folder.path, 'home', 'agents', 'mine.md'));
-    const { specialists } = await ownSpecialists(join(folder.path, 'home'));
+    const { specialists } = await readUserSpecialists(join(folder.path, 'home'));
     expect(specialists).toMatchObject([
       { name: 'mine', origin: 'home', path: join(folder.path, 'home', 'agents', 'mine.md') },
     ]);

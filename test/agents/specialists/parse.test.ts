@@ -22,13 +22,13 @@ describe("a specialist file, in the format of Claude Code's subagents", () => {
         disallowedTools: [],
       },
       nameLine: 2,
-      doubts: [],
+      warnings: [],
     });
   });
 
   it('gets a warning if it has no prompt', () => {
     const message = expect.stringMatching(/^there is no text below the front matter/);
-    expect(parse(fileOf(sound, ' \n'))).toMatchObject({ doubts: [{ line: 1, message }] });
+    expect(parse(fileOf(sound, ' \n'))).toMatchObject({ warnings: [{ line: 1, message }] });
   });
 
   it('needs only a name and a description', () => {
@@ -44,7 +44,7 @@ describe("a specialist file, in the format of Claude Code's subagents", () => {
     ['model: inherit', []],
     ['color: red\nmodel: gpt-9', [{ line: 5, message: expect.stringMatching(/^model: unknown model gpt-9/) }]],
   ])('gets warnings only for unknown tools and models: %j', (more, doubts) => {
-    expect(parse(fileOf(`${sound}\n${more}`))).toMatchObject({ doubts });
+    expect(parse(fileOf(`${sound}\n${more}`))).toMatchObject({ warnings: doubts });
   });
 
   it.each(['opus[1m]', 'sonnet[1m]', 'haiku', 'fable', 'fable[1m]', 'best', 'opusplan', 'default'])(
@@ -52,7 +52,7 @@ describe("a specialist file, in the format of Claude Code's subagents", () => {
     (alias) => {
       expect(parse(fileOf(`${sound}\nmodel: ${alias}`))).toMatchObject({
         specialist: { model: alias },
-        doubts: [],
+        warnings: [],
       });
     },
   );
@@ -129,7 +129,7 @@ describe('what real files contain', () => {
     [fileOf('name: a\ndescription: b\ntools: Read, --add-dir'), 'a', 4, /^tools: unknown tool --add-dir is ignored/],
     [fileOf('name: a\ndescription: b\ndisallowedTools: Bahs'), 'a', 4, /^disallowedTools: unknown tool Bahs/],
   ])('is used with a warning that names the field: %j', (file, name, line, message) => {
-    const found = { specialist: { name }, doubts: [{ line, message: expect.stringMatching(message) }] };
+    const found = { specialist: { name }, warnings: [{ line, message: expect.stringMatching(message) }] };
     expect(parse(file)).toMatchObject(found);
   });
 

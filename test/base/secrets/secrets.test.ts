@@ -9,7 +9,7 @@ const pem = generateKeyPairSync('rsa', { modulusLength: 2048 })
 
 function knowing(env: Readonly<Record<string, string>>): Secrets {
   const secrets = new Secrets();
-  secrets.learnVariables(env);
+  secrets.registerVariables(env);
   return secrets;
 }
 
@@ -27,47 +27,48 @@ describe('a known secret is hidden', () => {
     ['at the end of a piece of output', `KEY=${key.slice(0, 20)}`, 'KEY=***'],
     ['at the beginning of the next piece', `${key.slice(20)} is the key`, '*** is the key'],
   ])('%s', (_, text, expected) => {
-    expect(secrets.hideKnown(text)).toBe(expected);
+    expect(secrets.redactRegistered(text)).toBe(expected);
   });
 
   test.each(['', 'a', 'ab', 'x-access-token:'])('in base64 after %j', (before) => {
-    expect(secrets.hideKnown(base64(`${before}${key} and more`))).toMatch(/^.{0,20}\*\*\*.{0,15}$/);
+    expect(secrets.redactRegistered(base64(`${before}${key} and more`))).toMatch(/^.{0,20}\*\*\*.{0,15}$/);
   });
 
   test('in every line of a private key, with any line ends', () => {
     const hidden = knowing({ DEPLOY: pem });
     for (const text of [pem, pem.replaceAll('\n', '\r\n'), JSON.stringify(pem)]) {
-      for (const line of pem.split('\n').slice(1, -2)) expect(hidden.hideKnown(text)).not.toContain(line.slice(0, 16));
+      for (const line of pem.split('\n').slice(1, -2))
+        expect(hidden.redactRegistered(text)).not.toContain(line.slice(0, 16));
     }
     const [, line = ''] = pem.split('\n');
-    expect(hidden.hideKnown(`line 1: ${line}`)).toBe('line 1: ***');
+    expect(hidden.redactRegistered(`line 1: ${line}`)).toBe('line 1: ***');
   });
 
   test('in a variable with the JSON of a service account', () => {
     const account = JSON.stringify({ type: 'service_account', private_key: pem });
     const hidden = knowing({ GOOGLE: account });
-    expect(hidden.hideKnown(pem).split('\n').slice(1, -2)).toEqual(
+    expect(hidden.redactRegistered(pem).split('\n').slice(1, -2)).toEqual(
       pem
         .split('\n')
         .slice(1, -2)
         .map(() => '***'),
     );
-    expect(hidden.hideKnown('{"type":"service_account"}')).toBe('{"type":"service_account"}');
+    expect(hidden.redactRegistered('{"type":"service_account"}')).toBe('{"type":"service_account"}');
   });
 
   test('in an address, where the rest stays', () => {
     const hidden = knowing({ HTTPS_PROXY: 'http://ann:pass%2Bw0rd@proxy.lan:8080' });
-    expect(hidden.hideKnown('ann uses pass+w0rd at proxy.lan:8080')).toBe('ann uses *** at proxy.lan:8080');
+    expect(hidden.redactRegistered('ann uses pass+w0rd at proxy.lan:8080')).toBe('ann uses *** at proxy.lan:8080');
   });
 
   test('as bytes in a join code', () => {
     const bytes = Buffer.from('0123456789abcdef'.repeat(4), 'hex');
     const hidden = new Secrets();
-    hidden.learn('the mesh key', bytes);
-    expect(hidden.hideKnown(Buffer.concat([Buffer.from('abcd'), bytes]).toString('base64url'))).toMatch(
+    hidden.register('the mesh key', bytes);
+    expect(hidden.redactRegistered(Buffer.concat([Buffer.from('abcd'), bytes]).toString('base64url'))).toMatch(
       /^.{5,6}\*\*\*$/,
     );
-    expect(hidden.hideKnown(bytes.toString('hex'))).toBe('***');
+    expect(hidden.redactRegistered(bytes.toString('hex'))).toBe('***');
   });
 });
 
@@ -83,12 +84,12 @@ test.each([
   ['GITHUB_SHA', '0123456789abcdef0123456789abcdef01234567'],
   ['TOKENIZERS_PARALLELISM', 'not-in-parallel-2'],
 ])('%s=%s is not a secret', (name, value) => {
-  expect(knowing({ [name]: value }).hideKnown(`with ${value} here`)).toBe(`with ${value} here`);
+  expect(knowing({ [name]: value }).redactRegistered(`with ${value} here`)).toBe(`with ${value} here`);
 });
 
 test('a word at the end of a secret is not hidden elsewhere', () => {
   const secrets = knowing({ APP_SECRET: 'x92-k1-production' });
-  expect(secrets.hideKnown('production\nis in production')).toBe('production\nis in production');
+  expect(secrets.redactRegistered('production\nis in production')).toBe('production\nis in production');
 });
 
 test.each([
@@ -103,8 +104,8 @@ test.each([
   pem.slice(0, 90),
 ])('an unknown token with a well-known format is hidden from people, and kept in data', (token) => {
   const secrets = new Secrets();
-  expect(secrets.hide(`GITHUB_API_URL is ${token}: correct it`)).toBe('GITHUB_API_URL is ***: correct it');
-  expect(secrets.hideKnown(token)).toBe(token);
+  expect(secrets.redact(`GITHUB_API_URL is ${token}: correct it`)).toBe('GITHUB_API_URL is ***: correct it');
+  expect(secrets.redactRegistered(token)).toBe(token);
 });
 
 test.each([
@@ -117,18 +118,18 @@ test.each([
   'https://example.org/a:b@c',
   'ssh://git@host/x',
 ])('%s is no token', (text) => {
-  expect(new Secrets().hide(text)).toBe(text);
+  expect(new Secrets().redact(text)).toBe(text);
 });
 
 test('a renewed token is hidden, and the one before it too', () => {
   const secrets = new Secrets();
-  for (const token of ['ghs_first0123456789', 'ghs_second123456789']) secrets.learn('the token', token);
-  expect(secrets.hideKnown('ghs_first0123456789 ghs_second123456789')).toBe('*** ***');
+  for (const token of ['ghs_first0123456789', 'ghs_second123456789']) secrets.register('the token', token);
+  expect(secrets.redactRegistered('ghs_first0123456789 ghs_second123456789')).toBe('*** ***');
 });
 
 test('plain data is searched for texts', () => {
   const secrets = knowing({ SOME_KEY: key });
-  expect(secrets.hideIn({ a: [key, 1, null], b: { c: `x ${key}` } })).toEqual({
+  expect(secrets.redactDeep({ a: [key, 1, null], b: { c: `x ${key}` } })).toEqual({
     a: ['***', 1, null],
     b: { c: 'x ***' },
   });
@@ -136,5 +137,5 @@ test('plain data is searched for texts', () => {
 
 test('names stay as they are, even if a secret has the same text', () => {
   const names = { owner: 'acme', repo: key, head: `peer/${key}`, base: key };
-  expect(knowing({ SOME_KEY: key }).hideIn({ ...names, title: key })).toEqual({ ...names, title: '***' });
+  expect(knowing({ SOME_KEY: key }).redactDeep({ ...names, title: key })).toEqual({ ...names, title: '***' });
 });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readText, textFrom } from '../../../src/base/typed/text-file.ts';
+import { readText, readTextStream } from '../../../src/base/typed/text-file.ts';
 
 const limit = 64 * 1024;
 let folder = '';
@@ -20,7 +20,7 @@ it('reads no more of an endless source than it needs to refuse it', async () => 
       yield Buffer.alloc(1024, 'a');
     }
   }
-  await expect(textFrom(endless(), limit)).rejects.toThrow('larger than 64 KiB: shorten it');
+  await expect(readTextStream(endless(), limit)).rejects.toThrow('larger than 64 KiB: shorten it');
   expect(read).toBeLessThanOrEqual(4 * limit + 1024);
 });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { effectOf } from '../../../src/cli/screen/keys.ts';
 import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
-import { type State, selectedTask, wantedLog } from '../../../src/cli/screen/state.ts';
+import { logToLoad, type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
-import { screenLines } from '../../../src/cli/screen/view.ts';
+import { renderScreen } from '../../../src/cli/screen/view.ts';
 import { withStatus } from '../../../src/facts/status.ts';
 import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
@@ -19,16 +19,16 @@ const begun = (title: string): TaskJson => {
   const view = makeView(title);
   return taskJson({ ...view, state: assign(view.state, beta, wallMs(nowMs - 60_000)) });
 };
-const stateWith = (...tasks: readonly TaskJson[]): State =>
+const stateWith = (...tasks: readonly TaskJson[]): ScreenState =>
   initialState({ ...status, tasks: [...tasks] }, { columns: 80, rows: 24 }, nowMs);
 
-const press = (state: State, ...keys: readonly string[]): State =>
+const press = (state: ScreenState, ...keys: readonly string[]): ScreenState =>
   keys.reduce((before, key) => step(before, { type: 'key', key }), state);
-const told = (state: State, ...inputs: readonly ScreenInput[]): State => inputs.reduce(step, state);
-const titles = (state: State): readonly string[] =>
+const told = (state: ScreenState, ...inputs: readonly ScreenInput[]): ScreenState => inputs.reduce(step, state);
+const titles = (state: ScreenState): readonly string[] =>
   state.taskRows.map((row) => (row.id === null ? `${row.group} ${row.count}` : row.task.title));
-const text = (state: State): string => screenLines(state).map(plainText).join('\n');
-const selected = (state: State): string | undefined => selectedTask(state)?.title;
+const text = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
+const selected = (state: ScreenState): string | undefined => selectedTask(state)?.title;
 
 describe('the tasks', () => {
   it('are in groups, first what only a person can change', () => {
@@ -140,8 +140,9 @@ describe('a key', () => {
     );
     const waiting = Array.from({ length: 20 }, (_, index) => task(`waiting ${index}`));
     const before = stateWith(...done, begun('one'), ...waiting);
-    const linesOf = (one: State): readonly string[] => text(one).split('\n').slice(0, 18);
-    const lineOf = (one: State): number => linesOf(one).findIndex((line) => line.startsWith(`   ${selected(one)} `));
+    const linesOf = (one: ScreenState): readonly string[] => text(one).split('\n').slice(0, 18);
+    const lineOf = (one: ScreenState): number =>
+      linesOf(one).findIndex((line) => line.startsWith(`   ${selected(one)} `));
     const at = lineOf(before);
     expect(selected(before)).toBe('one');
     // The headings are between the groups.
@@ -192,7 +193,7 @@ describe('a log', () => {
 
   it('follows its end until a person scrolls up, and again at the end', () => {
     const state = press(stateWith(one), 'l');
-    expect(wantedLog(state)).toEqual(at);
+    expect(logToLoad(state)).toEqual(at);
     const full = told(state, { type: 'log', ...at, isStart: true, text: `${lines(0, 100)}li` });
     const more = { type: 'log', ...at, isStart: false, text: `ne 100\n${lines(101, 10)}` } as const;
     expect(text(told(full, more))).toMatch(/^ line 100$[\s\S]*^ line 110$/m);
@@ -217,7 +218,7 @@ describe('a log', () => {
 
 it('a screen that was left open follows the work again', () => {
   const state = press(stateWith(begun('work'), task('waiting')), 'G');
-  const after = (minutes: number): State => told(state, { type: 'time', nowMs: nowMs + minutes * 60_000 });
+  const after = (minutes: number): ScreenState => told(state, { type: 'time', nowMs: nowMs + minutes * 60_000 });
   expect([state, after(4), after(6)].map(selected)).toEqual(['waiting', 'waiting', 'work']);
 });
 

@@ -2,10 +2,10 @@ import { PassThrough } from 'node:stream';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { beforeAll, expect, it } from 'vitest';
 import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
-import { type State, selectedTask } from '../../../src/cli/screen/state.ts';
+import { type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { StatusFeed } from '../../../src/cli/screen/status-feed.ts';
 import { Terminal } from '../../../src/cli/screen/terminal/terminal.ts';
-import { screenLines } from '../../../src/cli/screen/view.ts';
+import { renderScreen } from '../../../src/cli/screen/view.ts';
 import type { StatusJson } from '../../../src/peer/control/shapes.ts';
 import { waitFor } from '../../support/wait.ts';
 import { changes, largeStatus, taskAt } from './feed.ts';
@@ -37,9 +37,9 @@ class Counted {
   }
 
   /** What one more picture costs. */
-  paint(state: State): { readonly bytes: number; readonly rows: number } {
+  paint(state: ScreenState): { readonly bytes: number; readonly rows: number } {
     const before = { bytes: this.bytes, rows: this.rows };
-    this.#terminal.paint(screenLines(state));
+    this.#terminal.paint(renderScreen(state));
     return { bytes: this.bytes - before.bytes, rows: this.rows - before.rows };
   }
 }

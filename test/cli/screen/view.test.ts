@@ -3,10 +3,10 @@ import { shorten, widthOf, wrap } from '../../../src/base/width.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
 import type { ScreenInput } from '../../../src/cli/screen/model.ts';
 import { initialState, step } from '../../../src/cli/screen/model.ts';
-import type { State } from '../../../src/cli/screen/state.ts';
-import { wantedDiff } from '../../../src/cli/screen/state.ts';
-import { encode, inAscii, plainText, span } from '../../../src/cli/screen/terminal/text.ts';
-import { screenLines } from '../../../src/cli/screen/view.ts';
+import type { ScreenState } from '../../../src/cli/screen/state.ts';
+import { diffTaskToLoad } from '../../../src/cli/screen/state.ts';
+import { encodeLine, plainText, span, toAsciiLine } from '../../../src/cli/screen/terminal/text.ts';
+import { renderScreen } from '../../../src/cli/screen/view.ts';
 import { withStatus } from '../../../src/facts/status.ts';
 import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { type StatusJson, statusJson, taskJson } from '../../../src/peer/control/json.ts';
@@ -30,7 +30,7 @@ function crowded(): StatusJson {
   return { ...rest, mesh: hostile, peers: peers.map((peer) => ({ ...peer, name: hostile })), tasks };
 }
 
-const stateOf = (status: StatusJson, columns: number, rows: number): State =>
+const stateOf = (status: StatusJson, columns: number, rows: number): ScreenState =>
   initialState(status, { columns, rows }, nowMs);
 
 it.each([
@@ -45,7 +45,7 @@ it.each([
     for (const key of keys) state = step(state, { type: 'key', key: { '\n': 'enter', '\t': 'tab' }[key] ?? key });
     const [task] = state.tasks.values();
     state = step(state, { type: 'log', task: task?.id ?? '', attempt: 1, text: hostile.repeat(20), isStart: true });
-    const lines = screenLines(state).map(plainText);
+    const lines = renderScreen(state).map(plainText);
     expect(lines).toHaveLength(rows);
     expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(columns);
     expect(lines.join('')).not.toMatch(/[\p{Cc}\p{Cf}]/u);
@@ -59,7 +59,7 @@ it('a PC shows its load, its agent, its limit with the time of its end, and its 
   const [own] = peers;
   if (own === undefined) throw new Error('no peer');
   const limited = { ...own, executor: 'claude-code', running: 1, capacity: 2, unavailable: { until, reason: '', why } };
-  const text = screenLines(stateOf({ ...rest, peers: [limited], tasks: [] }, 80, 24))
+  const text = renderScreen(stateOf({ ...rest, peers: [limited], tasks: [] }, 80, 24))
     .map(plainText)
     .join('\n');
   expect(text).toMatch(/alpha \(here\) +1\/2 +claude-code +\$1\.50 +until \d\d:\d\d: it has reached a usage…/);
@@ -68,7 +68,7 @@ it('a PC shows its load, its agent, its limit with the time of its end, and its 
 it('a PC is not idle while its task has not been heard of', () => {
   const { peers, ...rest } = statusJson(new FakeService());
   const busy = peers.map((peer) => ({ ...peer, running: 1 }));
-  const text = screenLines(stateOf({ ...rest, peers: busy, tasks: [] }, 80, 24))
+  const text = renderScreen(stateOf({ ...rest, peers: busy, tasks: [] }, 80, 24))
     .map(plainText)
     .join('\n');
   expect(text).toMatch(/alpha \(here\) .* at work/);
@@ -78,7 +78,7 @@ it('a PC is not idle while its task has not been heard of', () => {
 it('an address that is longer than the line is shown whole, from the start of a line', () => {
   const url = `https://github.com/acme/${'widgets'.repeat(6)}/pull/7`;
   const state = step(stateOf(crowded(), 60, 20), { type: 'notice', text: `no browser here; the address is\n${url}` });
-  const lines = screenLines(state).map(plainText);
+  const lines = renderScreen(state).map(plainText);
   expect(lines).toHaveLength(20);
   expect(lines.slice(-3).join('\n')).toBe(` no browser here; the address is\n ${url.slice(0, 59)}\n${url.slice(59)}`);
 });
@@ -87,7 +87,7 @@ it('a PC that was lost stays in the list, and its page says since when', () => {
   const service = new FakeService();
   service.vanished = [{ peer: 'gamma' as PeerId, name: 'gamma', lostAt: wallMs(nowMs - 90_000) }];
   let state = stateOf({ ...statusJson(service), tasks: [] }, 80, 24);
-  const shown = (): string => screenLines(state).map(plainText).join('\n');
+  const shown = (): string => renderScreen(state).map(plainText).join('\n');
   expect(shown()).toMatch(/gamma +lost 90 s ago/);
   for (const key of ['tab', 'g', 'enter']) state = step(state, { type: 'key', key });
   expect(shown()).toMatch(/gamma\n now +lost 90 s ago without a goodbye/);
@@ -99,7 +99,7 @@ it('with more PCs than fit, one that was lost is in sight', () => {
   const lost = [{ peer: 'gamma' as PeerId, name: 'gamma', lostAt: new Date(nowMs - 90_000).toISOString() }];
   const status = { ...rest, peers: many, lost, tasks: [] } as StatusJson;
   expect(
-    screenLines(stateOf(status, 80, 24))
+    renderScreen(stateOf(status, 80, 24))
       .map(plainText)
       .join('\n'),
   ).toMatch(/1–6 of 11\n {3}gamma +lost 90 s ago/);
@@ -111,7 +111,7 @@ it('a log that cannot be shown names the whole command that helps', () => {
   let state = stateOf({ ...statusJson(new FakeService()), tasks: [task] }, 60, 40);
   const reason = 'the peer on this PC runs another version of this program: run `peer restart`';
   state = step(state, { type: 'no-log', task: task.id, attempt: 1, reason });
-  expect(screenLines(state).map(plainText).join('\n')).toContain('`peer restart`');
+  expect(renderScreen(state).map(plainText).join('\n')).toContain('`peer restart`');
 });
 
 const keyed = (title: string, key: string, more: Partial<TaskJson> = {}): TaskJson =>
@@ -131,7 +131,7 @@ it('tasks have the number of their issue, and one that asks shows its question',
   } as const;
   const tasks = [keyed('Paint the door', 'github:acme/widgets#7', asking), keyed('Draw', 'prompt:1')];
   const shown = (more: readonly TaskJson[] = []): string =>
-    screenLines(stateOf({ ...crowded(), tasks: [...tasks, ...more] }, 80, 30))
+    renderScreen(stateOf({ ...crowded(), tasks: [...tasks, ...more] }, 80, 30))
       .map(plainText)
       .join('\n');
   expect(shown()).toMatch(/^ {3}#7 Paint the door +asks: Which green do you want/m);
@@ -141,21 +141,21 @@ it('tasks have the number of their issue, and one that asks shows its question',
 
 it('a follow-up is named by its pull request and what that needs', () => {
   const key = 'github:ann/recipes!6:conflict:596d87';
-  const shown = screenLines(stateOf({ ...crowded(), tasks: [keyed('Resolve it', key)] }, 100, 30)).map(plainText);
+  const shown = renderScreen(stateOf({ ...crowded(), tasks: [keyed('Resolve it', key)] }, 100, 30)).map(plainText);
   expect(shown.join('\n')).toMatch(/^ task .* · ann\/recipes PR #6: merge conflict · from /m);
 });
 
 it('says that the peer of this PC is not running', () => {
   const status = statusJson(new FakeService());
   const peers = status.peers.filter(({ self }) => !self);
-  const head = (shown: StatusJson): string => screenLines(stateOf(shown, 80, 24)).map(plainText)[0] ?? '';
+  const head = (shown: StatusJson): string => renderScreen(stateOf(shown, 80, 24)).map(plainText)[0] ?? '';
   expect(head({ ...status, peers })).toContain(' · not running on this PC: `peer start`');
   expect(head(status)).not.toContain('peer start');
 });
 
 it('says which of the tasks are in sight, unless all are', () => {
   const tasks = Array.from({ length: 20 }, (_, index) => keyed(`${index}`, `prompt:${index}`));
-  const shown = (state: State): string => screenLines(state).map(plainText).join('\n');
+  const shown = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
   const state = stateOf({ ...statusJson(new FakeService()), tasks }, 80, 24);
   expect(shown(state)).toMatch(/ {9}11 of 20 tasks\n Waiting 20\n/);
   expect(shown(step(state, { type: 'key', key: 'j' }))).toMatch(/ {9}1–11 of 20 tasks\n Waiting 20\n/);
@@ -165,10 +165,10 @@ it('says which of the tasks are in sight, unless all are', () => {
 
 it('the help has a line for each key at 60 columns, and can be scrolled', () => {
   const help = step(stateOf(crowded(), 60, 20), { type: 'key', key: '?' });
-  const text = screenLines(help).map(plainText).join('\n');
+  const text = renderScreen(help).map(plainText).join('\n');
   expect(text).not.toContain('…');
   const end = step(help, { type: 'key', key: 'G' });
-  expect(screenLines(end).map(plainText).join('\n')).toContain('for programs.');
+  expect(renderScreen(end).map(plainText).join('\n')).toContain('for programs.');
 });
 
 it('text is cut and broken between characters, by the columns that they take', () => {
@@ -194,7 +194,7 @@ it('a command is never cut: it stays whole, or is left out', () => {
 
 it.each([60, 80, 140, 200])('at %i columns, what to type about a failed task is shown whole', (columns) => {
   const failed = withStatus({ ...taskJson(makeView('a')), state: 'failed', reason: 'It is a long story. '.repeat(20) });
-  const lines = screenLines(stateOf({ ...crowded(), tasks: [failed] }, columns, 24)).map(plainText);
+  const lines = renderScreen(stateOf({ ...crowded(), tasks: [failed] }, columns, 24)).map(plainText);
   expect(lines.join('\n')).toContain(`\`peer retry ${failed.id.slice(0, 8)}\``);
 });
 
@@ -208,7 +208,7 @@ it('until a key is pressed, the screen follows the work', () => {
     type: 'tasks',
     tasks: [keyed('new', 'prompt:n', busy)],
   });
-  const shown = (state: State): string => screenLines(state).map(plainText).join('\n');
+  const shown = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
   expect(shown(start)).toMatch(/^ Working 1\n {3}new [\s\S]*^── new ─/m);
   const moved = ['g', 'j'].reduce((state, key) => step(state, { type: 'key', key }), start);
   const later = step(moved, { type: 'tasks', tasks: [keyed('newer', 'prompt:m', busy)] });
@@ -217,24 +217,24 @@ it('until a key is pressed, the screen follows the work', () => {
 });
 
 it('a line keeps its columns in a terminal that gives an emoji another width', () => {
-  expect(encode([span('⚠️'), span('x', 'red')], false)).toBe('  \x1b[1G⚠️\x1b[3Gx');
-  expect(encode([span('x', 'red')], true)).toBe('\x1b[31mx\x1b[39m');
+  expect(encodeLine([span('⚠️'), span('x', 'red')], false)).toBe('  \x1b[1G⚠️\x1b[3Gx');
+  expect(encodeLine([span('x', 'red')], true)).toBe('\x1b[31mx\x1b[39m');
 });
 
 it('a terminal without Unicode gets the same columns in ASCII', () => {
   const line = [span('── é 漢字 ⚠️ … │ a'), span('ß', 'red')];
-  const plain = inAscii(line);
+  const plain = toAsciiLine(line);
   expect(plainText(plain)).toBe('-- e ???? ?? ~ | a?');
   expect(widthOf(plainText(plain))).toBe(widthOf(plainText(line)));
 });
 
 it('the last line names only keys that it has room for, and always the way out', () => {
   const last = (columns: number): string =>
-    plainText(screenLines(stateOf(crowded(), columns, 24)).at(-1) ?? []).trimEnd();
+    plainText(renderScreen(stateOf(crowded(), columns, 24)).at(-1) ?? []).trimEnd();
   expect(last(80)).toMatch(/^ \? help {2}q quit .* o browser$/);
   expect(last(40)).toBe(' ? help  q quit  Enter details  l log');
   const ofPeer = ['tab', 'enter'].reduce((state, key) => step(state, { type: 'key', key }), stateOf(crowded(), 80, 24));
-  expect(plainText(screenLines(ofPeer).at(-1) ?? []).trimEnd()).toBe(' Esc back  q quit  ↑↓ scroll');
+  expect(plainText(renderScreen(ofPeer).at(-1) ?? []).trimEnd()).toBe(' Esc back  q quit  ↑↓ scroll');
 });
 
 it('a PC works on what it has now, not on what it had before', () => {
@@ -248,7 +248,7 @@ it('a PC works on what it has now, not on what it had before', () => {
     (state, key) => step(state, { type: 'key', key }),
     stateOf({ ...base, tasks }, 80, 24),
   );
-  const shown = screenLines(ofPeer).map(plainText).join('\n');
+  const shown = renderScreen(ofPeer).map(plainText).join('\n');
   expect(shown).toMatch(/^ works on +now here$/m);
   expect(shown).not.toContain('waits again');
 });
@@ -256,7 +256,7 @@ it('a PC works on what it has now, not on what it had before', () => {
 it('the last line says how to follow the work again, until the screen does', () => {
   const last = (...keys: readonly string[]): string => {
     const state = keys.reduce((before, key) => step(before, { type: 'key', key }), stateOf(crowded(), 60, 24));
-    return plainText(screenLines(state).at(-1) ?? []).trimEnd();
+    return plainText(renderScreen(state).at(-1) ?? []).trimEnd();
   };
   expect(last()).not.toContain('follow');
   expect(last('j')).toBe(' ? help  q quit  Esc follow the work  Enter details  l log');
@@ -268,7 +268,7 @@ it('a story uses the room that there is, and ends where there is none', () => {
   const reason = 'the reason of it is long. '.repeat(9).trim();
   const failed = withStatus({ ...taskJson(makeView('a')), state: 'failed' as const, reason });
   const shown = (rows: number): string =>
-    screenLines(stateOf({ ...crowded(), tasks: [failed] }, 80, rows))
+    renderScreen(stateOf({ ...crowded(), tasks: [failed] }, 80, rows))
       .map(plainText)
       .join('\n');
   expect(shown(40).replaceAll(/\s+/g, ' ')).toContain(reason);
@@ -286,7 +286,7 @@ it('a label that fills its column does not touch its text', () => {
   const day = at.toDateString().slice(4, 10);
   const history = [{ at: at.toISOString(), by: beta, event: 'cancelled', detail: 'by a person', attempt: null }];
   const state = stateOf({ ...crowded(), tasks: [{ ...cancelled, history }] }, 80, 24);
-  const shown = (one: State): string => screenLines(one).map(plainText).join('\n');
+  const shown = (one: ScreenState): string => renderScreen(one).map(plainText).join('\n');
   expect(shown(state)).toMatch(/^ cancelled cancelled by a person/m);
   expect(shown(step(state, { type: 'key', key: 'enter' }))).toMatch(
     new RegExp(`^ ${day} \\d\\d:\\d\\d cancelled: by a person`, 'm'),
@@ -297,23 +297,23 @@ it('`d` shows what the agent has changed, without obeying its files', async () =
   let state = step(stateOf({ ...crowded(), tasks: [taskJson(makeView('a'))] }, 80, 12), { type: 'key', key: 'd' });
   const loaded = Promise.withResolvers<ScreenInput>();
   const load = async () => ({ note: 'saved at 14:05', text: '@@ -1 +1 @@\n-helo\n+hello\u001b[2J' });
-  new DiffFeed(load, loaded.resolve).want(wantedDiff(state));
+  new DiffFeed(load, loaded.resolve).select(diffTaskToLoad(state));
   state = step(state, await loaded.promise);
-  expect(screenLines(state).map(plainText).slice(0, 5)).toEqual([
+  expect(renderScreen(state).map(plainText).slice(0, 5)).toEqual([
     ' a',
     ' saved at 14:05',
     ' @@ -1 +1 @@',
     ' -helo',
     ' +hello',
   ]);
-  expect(wantedDiff(step(state, { type: 'key', key: 'escape' }))).toBeNull();
+  expect(diffTaskToLoad(step(state, { type: 'key', key: 'escape' }))).toBeNull();
 });
 
 it('says that a person is needed while no PC watches a repository, and until when', () => {
   const text =
     'no PC watches acme/widgets: the rest of the GitHub rate limit is reserved for you: watching continues at 14:05';
   const status = { ...statusJson(new FakeService(makeView('Fix it'))), problems: [{ type: 'watch', text }] };
-  const lines = screenLines(stateOf(status, 80, 24)).map(plainText);
+  const lines = renderScreen(stateOf(status, 80, 24)).map(plainText);
   expect(lines.slice(1, 3).join('').trim()).toBe(`Needs you: ${text}`);
   expect(lines.join()).toContain('Fix it');
 });

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { environmentVariables } from '../../../scripts/docs/configuration.ts';
-import { namesIn, savedEnvironment } from '../../../src/cli/service/environment.ts';
+import { mergeEnvironmentFile, parseVariableNames } from '../../../src/cli/service/environment.ts';
 import { plistText } from '../../../src/cli/service/launchd.ts';
-import { ServiceFiles, type ServiceLaunch, startScript } from '../../../src/cli/service/start-script.ts';
+import { generateStartScript, ServiceFiles, type ServiceLaunch } from '../../../src/cli/service/start-script.ts';
 import { unitText } from '../../../src/cli/service/systemd.ts';
 import { standIn } from '../../support/stand-in.ts';
 
@@ -61,9 +61,9 @@ describe('the start script', () => {
     }
     standIn(folder, 'login-shell', `PATH='${folder}/bin':/usr/bin:/bin\nexec /bin/sh -c "$2"`);
     writeFileSync(join(folder, ServiceFiles.path), `${folder}/last:/usr/bin:/bin`);
-    writeFileSync(join(folder, ServiceFiles.environment), savedEnvironment('', { GITHUB_TOKEN: `a'b $c` }) + typed);
+    writeFileSync(join(folder, ServiceFiles.environment), mergeEnvironmentFile('', { GITHUB_TOKEN: `a'b $c` }) + typed);
     const script = join(folder, ServiceFiles.script);
-    writeFileSync(script, startScript({ ...start, shell: join(folder, 'login-shell'), ...changes }));
+    writeFileSync(script, generateStartScript({ ...start, shell: join(folder, 'login-shell'), ...changes }));
     const { status, stdout, stderr } = spawnSync('/bin/sh', [script, '--check'], {
       env: { PATH: '/usr/bin:/bin' },
       encoding: 'utf8',
@@ -118,7 +118,9 @@ describe('the environment of the service', () => {
   it('has every variable that a peer reads', () => {
     const ofTheTerminal = ['PEER_HOME', 'VIRTUAL_ENV', 'CONDA_PREFIX', 'PEER_WATCHDOG', 'NO_COLOR'];
     const documented = Object.keys(environmentVariables).flatMap((names) => names.split(', '));
-    const saved = namesIn(savedEnvironment('', Object.fromEntries(documented.map((name) => [name, 'set']))));
+    const saved = parseVariableNames(
+      mergeEnvironmentFile('', Object.fromEntries(documented.map((name) => [name, 'set']))),
+    );
     expect(documented.filter((name) => !saved.includes(name))).toEqual(
       documented.filter((name) => ofTheTerminal.includes(name)),
     );
@@ -126,21 +128,26 @@ describe('the environment of the service', () => {
 
   it('has the registries that the terminal names', () => {
     const env = { GOPROXY: 'https://go.test', npm_config_registry: 'https://npm.test', GOFLAGS: '-v' };
-    expect(namesIn(savedEnvironment('', env))).toEqual(['GOPROXY', 'npm_config_registry']);
+    expect(parseVariableNames(mergeEnvironmentFile('', env))).toEqual(['GOPROXY', 'npm_config_registry']);
   });
 
   it('keeps values that were saved earlier or written by hand, unless they are set again', () => {
-    const first = savedEnvironment('', { GITHUB_TOKEN: 'old', ANTHROPIC_API_KEY: 'key', HOME: '/home', LOG_LEVEL: '' });
-    expect(namesIn(first)).toEqual(['ANTHROPIC_API_KEY', 'GITHUB_TOKEN']);
+    const first = mergeEnvironmentFile('', {
+      GITHUB_TOKEN: 'old',
+      ANTHROPIC_API_KEY: 'key',
+      HOME: '/home',
+      LOG_LEVEL: '',
+    });
+    expect(parseVariableNames(first)).toEqual(['ANTHROPIC_API_KEY', 'GITHUB_TOKEN']);
     const now = { GITHUB_TOKEN: 'new\n', OPENAI_API_KEY: 'passed' };
-    const second = savedEnvironment(`${first}MINE=by-hand\n`, now, ['OPENAI_API_KEY']);
-    expect(namesIn(second)).toEqual(['ANTHROPIC_API_KEY', 'GITHUB_TOKEN', 'MINE', 'OPENAI_API_KEY']);
+    const second = mergeEnvironmentFile(`${first}MINE=by-hand\n`, now, ['OPENAI_API_KEY']);
+    expect(parseVariableNames(second)).toEqual(['ANTHROPIC_API_KEY', 'GITHUB_TOKEN', 'MINE', 'OPENAI_API_KEY']);
     const shell = ['-c', `${second}echo "$GITHUB_TOKEN $ANTHROPIC_API_KEY $OPENAI_API_KEY $MINE"`];
     expect(execFileSync('/bin/sh', shell, { encoding: 'utf8' })).toBe('new key passed by-hand\n');
   });
 
   it('refuses a value of several lines', () => {
-    expect(() => savedEnvironment('', { GITHUB_TOKEN: 'a\nb' })).toThrow(
+    expect(() => mergeEnvironmentFile('', { GITHUB_TOKEN: 'a\nb' })).toThrow(
       'GITHUB_TOKEN has several lines: set it to one',
     );
   });

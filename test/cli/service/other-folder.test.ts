@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { plistText, scriptInPlist } from '../../../src/cli/service/launchd.ts';
-import { scriptInUnit, unitText } from '../../../src/cli/service/systemd.ts';
+import { parsePlistScript, plistText } from '../../../src/cli/service/launchd.ts';
+import { parseUnitScript, unitText } from '../../../src/cli/service/systemd.ts';
 import { Pc } from './pc.ts';
 
 const definitions = {
@@ -51,5 +51,5 @@ it('in WSL, the service says how to keep WSL running', async () => {
 
 it('the script of a service is read back, whatever its path', () => {
   const path = '/home/me/a "b" 100% $HOME \\ <&lt;>/start.sh';
-  expect([scriptInUnit(unitText(path)), scriptInPlist(plistText(path, '/log'))]).toEqual([path, path]);
+  expect([parseUnitScript(unitText(path)), parsePlistScript(plistText(path, '/log'))]).toEqual([path, path]);
 });

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { frugal } from '../../../src/daemon/program/start-again.ts';
+import { lowMemorySettings } from '../../../src/daemon/program/start-again.ts';
 import { type CliResult, CliRun, runCli } from '../../support/cli.ts';
 import { makeBareRepository } from '../../support/repository.ts';
 import { standIn } from '../../support/stand-in.ts';
@@ -58,8 +58,8 @@ it('a peer starts again in the same process, with its options and its environmen
   expect(restarted, restarted.stderr).toMatchObject({ code: 0 });
   expect(JSON.parse(restarted.stdout)).toMatchObject({ pid: run.child.pid });
   // Only Linux shows it as a file.
-  const line = existsSync('/proc') ? readFileSync(`/proc/${run.child.pid}/cmdline`, 'utf8') : frugal.option;
-  expect(line.split(frugal.option)).toHaveLength(2);
+  const line = existsSync('/proc') ? readFileSync(`/proc/${run.child.pid}/cmdline`, 'utf8') : lowMemorySettings.option;
+  expect(line.split(lowMemorySettings.option)).toHaveLength(2);
   const { peers } = JSON.parse((await peer(['status', '--json'])).stdout);
   expect(peers).toMatchObject([{ peer: id, name: 'alpha', capacity: 3 }]);
   expect(run.events().filter(({ event }) => event === 'ready')).toHaveLength(2);

@@ -36,7 +36,7 @@ class StoringService extends FakeService {
     return [[beta, 'beta']];
   }
 
-  override keepsWork(): boolean {
+  override needsCheckpoints(): boolean {
     return true;
   }
 }

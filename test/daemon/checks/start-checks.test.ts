@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
-import { outlet } from '../../../src/daemon/log/outlet.ts';
+import { stderrWriter } from '../../../src/daemon/log/outlet.ts';
 import { World } from '../../cli/world.ts';
 
 const files: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -28,7 +28,7 @@ it('a start logs only a few of the warnings about a collection of specialists', 
   mkdirSync(join(world.home, 'agents'), { recursive: true });
   for (const name of ['a', 'b', 'c', 'd', 'e']) writeFileSync(join(world.home, 'agents', `${name}.md`), '# A document');
   const lines: string[] = [];
-  const write = vi.spyOn(outlet(), 'write').mockImplementation((text) => void lines.push(text));
+  const write = vi.spyOn(stderrWriter(), 'write').mockImplementation((text) => void lines.push(text));
   expect(await world.run(['start', '--check'])).toBe(0);
   write.mockRestore();
   const told = lines.filter((line) => line.includes('specialties'));
@@ -42,7 +42,7 @@ it('a start first warns of a specialty that may be mistyped, however many warnin
   for (const name of ['a', 'b', 'c', 'd']) writeFileSync(join(world.home, 'agents', `${name}.md`), '# A document');
   writeFileSync(join(world.home, 'config.json'), '{ "verify": { "a": "x", "b": "x", "c": "x", "d": "x" } }');
   const lines: string[] = [];
-  const write = vi.spyOn(outlet(), 'write').mockImplementation((text) => void lines.push(text));
+  const write = vi.spyOn(stderrWriter(), 'write').mockImplementation((text) => void lines.push(text));
   expect(await world.run(['start', '--check', '--specialties', 'backnd'])).toBe(0);
   write.mockRestore();
   expect(lines.filter((line) => line.includes('more warnings'))).toHaveLength(2);

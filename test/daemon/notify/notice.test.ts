@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { noticeOf } from '../../../src/daemon/notify/notice.ts';
+import { nextNotice } from '../../../src/daemon/notify/notice.ts';
 import { withStatus } from '../../../src/facts/status.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
@@ -48,7 +48,7 @@ it.each([
     `${what}: alpha has no GitHub token (start the peer there with a GITHUB_TOKEN)`,
   ],
 ])('the user is notified of %s', (_, task, title, text) => {
-  expect(noticeOf(task, null)).toMatchObject({ title, text });
+  expect(nextNotice(task, null)).toMatchObject({ title, text });
 });
 
 it.each([
@@ -65,22 +65,22 @@ it.each([
   ['waits for reasons that this version does not know', waiting({ code: 'other' })],
   ['was retried', withStatus({ ...json(failed('no tests')), retriedAs: 'ab' as TaskId })],
 ])('the user is not notified of a task that %s', (_, task) => {
-  expect(noticeOf(task, null)).toBeNull();
+  expect(nextNotice(task, null)).toBeNull();
 });
 
 it('each event is reported once, and never an earlier event after a later one', () => {
   const open = json({ name: 'done', result: result(true) });
   const merged = json({ name: 'done', result: { ...result(true), pullRequest: pullRequest('merged') } });
-  expect(noticeOf(open, 'waiting')?.event).toBe('finished');
-  expect(noticeOf(open, 'finished')).toBeNull();
-  expect(noticeOf(merged, 'finished')).toMatchObject({ event: 'merged', title: 'A pull request was merged', url });
+  expect(nextNotice(open, 'waiting')?.event).toBe('finished');
+  expect(nextNotice(open, 'finished')).toBeNull();
+  expect(nextNotice(merged, 'finished')).toMatchObject({ event: 'merged', title: 'A pull request was merged', url });
   // After a restart, a peer does not know yet that it was merged.
-  expect(noticeOf(open, 'merged')).toBeNull();
+  expect(nextNotice(open, 'merged')).toBeNull();
 });
 
 it('a stranger’s title becomes one line of plain text', () => {
   const hostile = json(failed('\u001b[2Jx\ny'), {}, `@/etc/passwd\n\u001b]0;x\u0007\0${'z'.repeat(300)}`);
-  const text = noticeOf(hostile, null)?.text ?? '';
+  const text = nextNotice(hostile, null)?.text ?? '';
   expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y; see/);
   expect(text).not.toMatch(/\p{Cc}/u);
 });

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { desktop, ownChannel } from '../../../src/daemon/notify/channels.ts';
+import { createCustomChannel, createDesktopChannel } from '../../../src/daemon/notify/channels.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
-import { type Channels, notifyPeople } from '../../../src/daemon/notify/notify-people.ts';
+import { type Channels, startNotifier } from '../../../src/daemon/notify/notify-people.ts';
 import { initialState } from '../../../src/protocol/state.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -38,7 +38,7 @@ const open = (title: string) => makeView(title);
 
 async function start(service: FakeService, channels: Partial<Channels>, self: PeerId = service.self, waitingMs = 0) {
   const peer = { self, view: () => service, subscribe: service.subscribe.bind(service) };
-  const stop = await notifyPeople(peer, {
+  const stop = await startNotifier(peer, {
     path: join(folder, 'notifications.json'),
     channels: { desktop: null, own: null, ...channels },
     log: (level, _, { reason }) => logged.push(`${level} ${reason}`),
@@ -52,7 +52,7 @@ const lines = (): readonly string[] => (existsSync(file) ? readFileSync(file, 'u
 const told = (): readonly string[] => lines().map((line) => /^"(.*?)" \(/.exec(JSON.parse(line).text)?.[1] ?? line);
 
 it('a notify command gets each event once, even after a restart, and none from before the first start', async () => {
-  const own = ownChannel(`cat >> '${file}'`, cleanEnv());
+  const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
   const service = new FakeService(failedAt('long ago', 1_000), open('one'));
   const stop = await start(service, { own });
   service.change(failedNow('one'));
@@ -71,7 +71,7 @@ it('a notify command gets each event once, even after a restart, and none from b
 it('a notify command runs no code from a stranger’s title', async () => {
   // A notice shows only the beginning of a long title.
   const title = `$(touch a) \`touch b\` "; touch c; '`;
-  const own = ownChannel(
+  const own = createCustomChannel(
     `cd '${folder}'; printf '%s\\n' "$PEER_EVENT" "$PEER_TITLE" "$PEER_TEXT" > '${file}'`,
     cleanEnv(),
   );
@@ -92,11 +92,11 @@ it('the desktop shows only notifications of tasks that were submitted on that PC
     ownTold.push(text);
     return null;
   };
-  const stop = await start(service, { desktop: desktop(env, false), own }, beta);
+  const stop = await start(service, { desktop: createDesktopChannel(env, false), own }, beta);
   service.change(failedNow('from another PC'));
   await waitFor('the other channel', () => ownTold.length === 1);
   stop();
-  await start(service, { desktop: desktop(env, false) });
+  await start(service, { desktop: createDesktopChannel(env, false) });
   service.change(failedNow('<b>bold</b> & more'));
   await waitFor('the notification', () => lines().length === 5);
   expect(lines()).toEqual([
@@ -129,7 +129,7 @@ it.each([
     await waitFor('the server', () => server.listening);
     const { port } = server.address() as AddressInfo;
     const service = new FakeService();
-    await start(service, { own: ownChannel(`http://${written}@127.0.0.1:${port}/secret`, {}) });
+    await start(service, { own: createCustomChannel(`http://${written}@127.0.0.1:${port}/secret`, {}) });
     service.change(failedNow('one'));
     await waitFor('the failure to be logged', () => logged.length > 0);
     server.close();
@@ -140,7 +140,7 @@ it.each([
 
 it('a notify command that fails is logged with its last output', async () => {
   const service = new FakeService();
-  await start(service, { own: ownChannel('echo "no such topic" >&2; exit 3', cleanEnv()) });
+  await start(service, { own: createCustomChannel('echo "no such topic" >&2; exit 3', cleanEnv()) });
   service.change(failedNow('one'));
   await waitFor('the failure to be logged', () => logged.length > 0);
   expect(logged).toEqual(['warn "notify" in config.json failed: exit code 3: no such topic']);
@@ -152,7 +152,7 @@ it('a waiting task is reported only if it still waits after a while', async () =
     declined: [{ why: { code: 'no-token' }, until: null, names: ['alpha'], count: 1 }],
   };
   const waits = (title: string) => makeView(title, { stalled: stalled as never });
-  const own = ownChannel(`cat >> '${file}'`, cleanEnv());
+  const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
   const service = new FakeService();
   await start(service, { own }, undefined, 50);
   service.change(waits('soon taken'));
@@ -167,7 +167,7 @@ it('a notice that could not be delivered is sent again', async () => {
   const sent: string[] = [];
   const own = async ({ event }: Notice) => (sent.push(event) === 1 ? 'the phone is off' : null);
   const options = { path: join(folder, 'notifications.json'), log: () => {}, retryAfterMs: 0 };
-  stops.push(await notifyPeople(service, { ...options, channels: { desktop: null, own } }));
+  stops.push(await startNotifier(service, { ...options, channels: { desktop: null, own } }));
   service.change(failedNow('one'));
   await waitFor('the second try', () => sent.length === 2);
   expect(sent).toEqual(['failed', 'failed']);

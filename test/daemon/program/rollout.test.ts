@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { idOf, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
-import { isOutdated, signOrder } from '../../../src/daemon/program/order.ts';
+import { buildIdOf, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
+import { isOutdated, signManifest } from '../../../src/daemon/program/order.ts';
 import { cliPath } from '../../../src/daemon/program/own-program.ts';
-import { addProgram, hashOf, type Program, packageOf } from '../../../src/daemon/program/package.ts';
+import { addProgram, hashFile, type Program, tarballPathOf } from '../../../src/daemon/program/package.ts';
 import { Rollout } from '../../../src/daemon/program/rollout.ts';
 import type { Log } from '../../../src/peer/driver.ts';
 import { type Home, locateHome } from '../../../src/peer/home/home.ts';
-import { createVerify, type Identity, temporaryIdentity } from '../../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify, type Identity } from '../../../src/peer/home/identity.ts';
 import { type Network, RefusedError } from '../../../src/peer/network/network.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
@@ -20,7 +20,7 @@ import { waitFor } from '../../support/wait.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rollout-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-const installed = idOf(cliPath);
+const installed = buildIdOf(cliPath);
 const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
 
 /** Unpacked once, because that takes a while. */
@@ -68,7 +68,7 @@ class Pc {
   }
 
   static async add(kind: { isOld?: boolean; canStart?: boolean } = {}): Promise<Pc> {
-    const pc = new Pc(await temporaryIdentity(), kind);
+    const pc = new Pc(await createTemporaryIdentity(), kind);
     pcs.push(pc);
     onTestFinished(() => pc.stop());
     return pc;
@@ -83,7 +83,7 @@ class Pc {
     // Others may be connected before it has begun.
     for (const other of pcs) if (other !== this) other.met(this.identity.peer);
     await new Promise(setImmediate);
-    this.#end = this.rollout.begin(this.#service(), () => this.#restart());
+    this.#end = this.rollout.start(this.#service(), () => this.#restart());
   }
 
   stop(): void {
@@ -148,7 +148,7 @@ class Pc {
 /** A person confirms the program on this PC, where it is already. */
 async function order({ home, rollout }: Pc): Promise<void> {
   cpSync(first.programs, home.programs, { recursive: true });
-  await rollout?.order(program.hash, program.version);
+  await rollout?.issueManifest(program.hash, program.version);
 }
 
 /** Lets the PCs that wait try several times to get their turn. */
@@ -206,7 +206,7 @@ it('follows the last order of a person, even if the clock of the PC of an earlie
   for (const pc of pcs) await pc.start();
   vi.spyOn(Date, 'now').mockReturnValueOnce(Date.now() + 5 * 60_000);
   onTestFinished(() => void vi.restoreAllMocks());
-  await ahead.rollout?.order('0'.repeat(64), '8.0.0');
+  await ahead.rollout?.issueManifest('0'.repeat(64), '8.0.0');
   await order(other);
   for (const { identity, rollout } of pcs) {
     const state = await rollout?.onGet(identity.peer, 'program/state');
@@ -225,12 +225,12 @@ it('follows only an order that a member of the mesh has signed', async () => {
         yield Buffer.from(text);
       })(),
     );
-  const stranger = await temporaryIdentity();
+  const stranger = await createTemporaryIdentity();
   const wanted = { hash: program.hash, version: '9.0.0', at: Date.now() };
-  const signed = signOrder({ ...wanted, by: one.identity.peer }, one.identity.sign);
+  const signed = signManifest({ ...wanted, by: one.identity.peer }, one.identity.sign);
   for (const forged of [
-    signOrder({ ...wanted, by: stranger.peer }, stranger.sign),
-    signOrder({ ...wanted, by: one.identity.peer }, stranger.sign),
+    signManifest({ ...wanted, by: stranger.peer }, stranger.sign),
+    signManifest({ ...wanted, by: one.identity.peer }, stranger.sign),
     { ...signed, hash: '0'.repeat(64) },
   ]) {
     await expect(send(JSON.stringify(forged))).rejects.toThrow('no member has signed this');
@@ -282,7 +282,7 @@ it('the order of a removed PC is void', async () => {
   laptop.isRemoved = true;
   const office = await Pc.add();
   await office.start();
-  expect(desk.rollout?.orderedBy(laptop.identity.peer)).toBe('9.0.0');
+  expect(desk.rollout?.versionIssuedBy(laptop.identity.peer)).toBe('9.0.0');
   expect(await desk.rollout?.onGet(office.identity.peer, `program/${program.hash}`)).toBe(null);
   expect(await office.rollout?.onGet(desk.identity.peer, 'program/state')).toBe(null);
 });
@@ -294,7 +294,7 @@ it.each([
 ])('an order for version %s from before a PC joined is outdated there: %s', async (ordered, expected) => {
   const { home, identity } = await Pc.add();
   const signed = (at: number) =>
-    signOrder({ hash: program.hash, version: ordered, at, by: identity.peer }, identity.sign);
+    signManifest({ hash: program.hash, version: ordered, at, by: identity.peer }, identity.sign);
   writeFileSync(home.identity, '');
   expect(isOutdated(signed(Date.now() - 1_000), home, null)).toBe(expected);
   // A person may go back on purpose.
@@ -303,10 +303,10 @@ it.each([
 
 it('a PC that cannot unpack the package says why, and counts as failed', async () => {
   const [one, two] = await started(2);
-  const hash = await hashOf(import.meta.filename);
-  cpSync(import.meta.filename, packageOf(one.home, hash));
+  const hash = await hashFile(import.meta.filename);
+  cpSync(import.meta.filename, tarballPathOf(one.home, hash));
   writeChoice(one.home, { ...readChoice(one.home, installed), current: hash });
-  await one.rollout?.order(hash, '9.0.0');
+  await one.rollout?.issueManifest(hash, '9.0.0');
   await waitFor('it has failed', async () => (await one.rollout?.progress())?.get(two.identity.peer) === 'failed');
   expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);
 });

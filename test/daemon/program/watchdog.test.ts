@@ -2,7 +2,13 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { cliOf, idOf, type ProgramChoice, readChoice, writeChoice } from '../../../src/daemon/program/choice.ts';
+import {
+  buildIdOf,
+  cliPathOf,
+  type ProgramChoice,
+  readChoice,
+  writeChoice,
+} from '../../../src/daemon/program/choice.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
 import { socketPath } from '../../../src/peer/home/socket.ts';
 import { CliRun, cliPath, runCli } from '../../support/cli.ts';
@@ -18,7 +24,7 @@ function pcWith(
   const home = locateHome({ PEER_HOME: mkdtempSync(join(tmpdir(), 'watchdog-')) });
   const starts = join(home.folder, 'starts');
   for (const [program, { first = '', whenReady = '' }] of Object.entries(programs)) {
-    const cli = cliOf(home, program);
+    const cli = cliPathOf(home, program);
     mkdirSync(dirname(cli), { recursive: true });
     writeFileSync(join(dirname(cli), '..', 'package.json'), '{"type": "module"}');
     writeFileSync(
@@ -35,7 +41,7 @@ function pcWith(
       }).listen(socket);`,
     );
   }
-  const installed = idOf(cliPath);
+  const installed = buildIdOf(cliPath);
   writeChoice(home, { installed, current: older, trial: null, failed: null, ...choice });
   const started = () => (existsSync(starts) ? readFileSync(starts, 'utf8').trim().split('\n') : []);
   return {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { pauseKeeper, restorePause } from '../../../src/daemon/requests/pause.ts';
-import { noExtras } from '../../../src/peer/control/app.ts';
+import { createPauseSaver, restorePause } from '../../../src/daemon/requests/pause.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { World } from '../../cli/world.ts';
 import { FakeService } from '../../peer/control/fake-service.ts';
@@ -9,10 +9,10 @@ import { FakeService } from '../../peer/control/fake-service.ts';
 it('`peer pause --for` lasts over a restart, but not beyond its end', async () => {
   await using world = new World();
   const home = { paused: join(world.folder, 'paused') };
-  const keepPause = pauseKeeper(home, () => {});
+  const keepPause = createPauseSaver(home, () => {});
   const service = new FakeService();
   service.reply = () => ({ type: 'paused' });
-  await world.serve(service, { ...noExtras, keepPause });
+  await world.serve(service, { ...stubControlDeps, persistPause: keepPause });
   const afterRestart = async () => {
     const next = new FakeService();
     await restorePause(next, home, () => {});

@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { draftRequests } from '../../../src/daemon/requests/tasks.ts';
-import { controlApp, noExtras } from '../../../src/peer/control/app.ts';
+import { createDraftBuilder } from '../../../src/daemon/requests/tasks.ts';
+import { createControlApp, stubControlDeps } from '../../../src/peer/control/app.ts';
 import { World } from '../../cli/world.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
@@ -39,7 +39,7 @@ async function post(body: unknown): Promise<{ readonly status: number; readonly 
     GITHUB_SERVER_URL: github.serverUrl,
     GITHUB_TOKEN: 't',
   });
-  const app = controlApp(service, () => {}, { ...noExtras, draft: draftRequests(context, service) });
+  const app = createControlApp(service, () => {}, { ...stubControlDeps, draft: createDraftBuilder(context, service) });
   const response = await app.request('/api/tasks', { method: 'POST', body: JSON.stringify(body) });
   return { status: response.status, answer: await response.json() };
 }

@@ -48,16 +48,16 @@ async function start(repository: Pick<FakeRepository, 'settings' | 'requiredChec
 
 test('GitHub merges the mesh’s own pull request with an allowed method, unless a person switches that off', async () => {
   await using mesh = await start({ settings: { allow_auto_merge: true, allow_merge_commit: false } });
-  await mesh.watcher.look();
+  await mesh.watcher.poll();
   expect([mesh.methods(), mesh.logged]).toEqual([['squash', null], []]);
   mesh.github.keepOpen(1);
-  await mesh.watcher.look();
+  await mesh.watcher.poll();
   expect(mesh.methods()).toEqual([null, null]);
 });
 
 test('without `--auto-merge`, nothing is merged', async () => {
   await using mesh = await start({}, false);
-  await mesh.watcher.look();
+  await mesh.watcher.poll();
   expect(mesh.methods()).toEqual([null, null]);
 });
 
@@ -70,8 +70,8 @@ test.each([
   ['nothing is required', { requiredChecks: [] }, /#1: .*clean status.*: if nothing is left to wait for/],
 ])('the log says once why a pull request is not merged: %s', async (_, repository, reason) => {
   await using mesh = await start(repository);
-  await mesh.watcher.look();
-  await mesh.watcher.look();
+  await mesh.watcher.poll();
+  await mesh.watcher.poll();
   expect(mesh.logged).toEqual([expect.stringMatching(reason)]);
   expect(mesh.watcher.mergeProblem === null).toBe(!('settings' in repository));
 });

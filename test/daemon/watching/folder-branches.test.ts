@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { tellBranches } from '../../../src/daemon/watching/folder-branches.ts';
-import { needsPersonMs } from '../../../src/facts/groups.ts';
+import { reportBranchStates } from '../../../src/daemon/watching/folder-branches.ts';
+import { attentionPeriodMs } from '../../../src/facts/groups.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type HostId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { World } from '../../cli/world.ts';
@@ -44,7 +44,7 @@ async function told({ path = folder, worker = alpha as PeerId, now = endedAt } =
   const state = endAttempt(assign(initialState, worker, wallMs(1)), { type: 'done', result }, endedAt, null);
   const view = makeView('a', { state }, { repository: { type: 'path', path, host: 'x' as HostId } });
   const service = new FakeService(view);
-  await tellBranches(service, wallMs(now));
+  await reportBranchStates(service, wallMs(now));
   return service.commands.flatMap((one) =>
     one.type === 'resolve' && one.task === view.task.id ? one.resolution.state : [],
   );
@@ -78,5 +78,5 @@ test('a merge is seen in a worktree and in a bare repository', async () => {
 test('only the PC that has left the branch looks, and only while people are asked to review it', async () => {
   merge('--no-edit');
   expect(await told({ worker: beta })).toEqual([]);
-  expect(await told({ now: wallMs(endedAt + needsPersonMs + 1) })).toEqual([]);
+  expect(await told({ now: wallMs(endedAt + attentionPeriodMs + 1) })).toEqual([]);
 });

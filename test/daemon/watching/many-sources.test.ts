@@ -69,7 +69,7 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   });
   // On a busy machine the fake GitHub may not answer in time. A real watcher also tries again.
   const look = waitFor('the poll has worked', () =>
-    poller?.look().then(
+    poller?.poll().then(
       () => true,
       () => false,
     ),

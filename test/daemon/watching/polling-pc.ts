@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { RestingPulls } from '../../../src/daemon/watching/resting-pulls.ts';
+import { IdlePullCache } from '../../../src/daemon/watching/resting-pulls.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
@@ -67,7 +67,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
   /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
   const start = (pc: string) => {
     const env = setup.env();
-    const resting = new RestingPulls(join(world.folder, `${pc}.json`));
+    const resting = new IdlePullCache(join(world.folder, `${pc}.json`));
     const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, resting);
     const watcher = new RepositoryWatcher(
       watch,
@@ -78,8 +78,8 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
     );
     const comments = new ProgressComments(new GitHub(gitHubSettings(env)), clock, wallMs(0), clock.now);
     return async (): Promise<void> => {
-      await watcher.look();
-      await mesh.saveResting();
+      await watcher.poll();
+      await mesh.saveIdlePulls();
       const reported = [...service.views.values()].map((view) => ({
         task: taskJson(view),
         pull: view.pull,

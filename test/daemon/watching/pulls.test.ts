@@ -4,7 +4,7 @@ import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { withFormerName } from '../../../src/github/former-name.ts';
 import { isUnhandled, type TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import type { Draft, Source } from '../../../src/protocol/record.ts';
+import type { Draft, TaskSource } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -15,7 +15,7 @@ import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-s
 const repository = { type: 'github', owner: 'Acme', name: 'widgets' } as const;
 const key = 'github:acme/widgets!12:checks:1' as TaskKey;
 const url = 'https://github.com/Acme/widgets/pull/12';
-const source: Extract<Source, { type: 'pull' }> = {
+const source: Extract<TaskSource, { type: 'pull' }> = {
   ...{ type: 'pull', number: 12, url, branch: 'peer/issue-7', why: 'checks', threads: [] },
 };
 const commit = 'c'.repeat(40) as CommitId;
@@ -50,7 +50,7 @@ test.each<[string, number | null, number | null]>([
 ])('a follow-up gets %s', async (_, budgetUsd, leftUsd) => {
   const first = firstWith(budgetUsd);
   const service = new FakeService(first, followUp);
-  expect(await issuesOf(service).followUp(first.task.id, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe(true);
   const submitted = service.commands.map((command) => ('draft' in command ? (command.draft as Draft) : null));
   expect(submitted).toMatchObject([{ key: next.key, source, limits: { budgetUsd: leftUsd } }]);
 });
@@ -58,7 +58,7 @@ test.each<[string, number | null, number | null]>([
 test('once the budget is spent, a follow-up is not submitted, and the reason is logged', async () => {
   const first = firstWith(1.3);
   const service = new FakeService(first, followUp);
-  expect(await issuesOf(service).followUp(first.task.id, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe(true);
   expect(service.commands).toEqual([]);
   expect(warnings).toEqual(['Acme/widgets#12 gets no follow-up: its budget is spent']);
 });
@@ -66,7 +66,7 @@ test('once the budget is spent, a follow-up is not submitted, and the reason is 
 test('a label starts no second task if the clock of the PC is late, as after a sleep of WSL', () => {
   const at = wallMs(Date.now() + 3_600_000);
   const trigger = { event: 'label', by: 'ann', at } as const;
-  const issue: Source = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
+  const issue: TaskSource = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
   const key = 'github:acme/widgets#7' as TaskKey;
   const issues = issuesOf(new FakeService(makeView('Fix it', { state: done(1) }, { repository, key, source: issue })));
   const isNew = (ms: number): boolean =>
@@ -76,7 +76,7 @@ test('a label starts no second task if the clock of the PC is late, as after a s
 
 test('a stop on GitHub ends no work that a person has asked for later', async () => {
   const trigger = { event: 'label', by: 'ann', at: wallMs(1) } as const;
-  const issue: Source = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
+  const issue: TaskSource = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
   const key = 'github:acme/widgets#7' as TaskKey;
   const draft = { repository, key, source: issue };
   const asked = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'it asks', final: true }) }, draft);
@@ -130,7 +130,7 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
 
 test('a follow-up on somebody else’s pull request gets what is left of the budget of the watch', async () => {
   const service = new FakeService(followUp);
-  expect(await issuesOf(service).followUp(null, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(null, next, watched)).toBe(true);
   expect(service.commands).toMatchObject([
     { type: 'submit', draft: { key: next.key, title: 'x', source, repository, limits: { budgetUsd: 1.8 } } },
   ]);
@@ -147,9 +147,9 @@ test('after a renaming, a pull request is still looked after, under the new name
     { key: 'github:acme/gadgets!12:review:2', hasEnded: false },
   ]);
   await issues.cancelFollowUps('github:acme/gadgets!12:', 'it was closed');
-  await issues.followUp(first.task.id, { ...next, key: 'github:acme/gadgets!12:checks:2' as TaskKey }, renamed);
+  await issues.submitFollowUp(first.task.id, { ...next, key: 'github:acme/gadgets!12:checks:2' as TaskKey }, renamed);
   const facts = { number: 12, state: 'open', checks: null, review: null, isStopped: false, at: wallMs(1) } as const;
-  await issues.tellPulls([{ ...facts, repository: watchKeyOf(renamed) }]);
+  await issues.broadcastPulls([{ ...facts, repository: watchKeyOf(renamed) }]);
   expect(service.commands).toMatchObject([
     { type: 'cancel', task: running.task.id },
     { type: 'submit', draft: { repository: { type: 'github', owner: 'Acme', name: 'gadgets' } } },
@@ -171,12 +171,12 @@ test('a comment is passed on to the agent that works there, unless its task bega
   const issue = makeView('Add a file', {}, { repository, key: 'github:acme/widgets#7' as TaskKey });
   const service = new FakeService(followUp, answering, issue);
   const issues = issuesOf(service);
-  await issues.say('github:acme/widgets!12:', comment(101));
-  await issues.say('github:acme/widgets!12:', { ...comment(102), at: wallMs(500) });
-  await issues.say('github:acme/widgets!12:', comment(103, '/peer'));
+  await issues.sendNote('github:acme/widgets!12:', comment(101));
+  await issues.sendNote('github:acme/widgets!12:', { ...comment(102), at: wallMs(500) });
+  await issues.sendNote('github:acme/widgets!12:', comment(103, '/peer'));
   expect(service.commands).toEqual([]);
-  await issues.say('github:acme/widgets!12:', comment(104));
-  await issues.say('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
+  await issues.sendNote('github:acme/widgets!12:', comment(104));
+  await issues.sendNote('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
   expect(service.commands).toEqual([
     { type: 'note', task: answering.task.id, note: { key: 'comment-104', by: 'ann', at, text: 'Take the left one.' } },
     { type: 'note', task: issue.task.id, note: expect.objectContaining({ key: 'comment-105' }) },

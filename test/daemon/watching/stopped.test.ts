@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { localTime } from '../../../src/base/console-text.ts';
+import { formatLocalTime } from '../../../src/base/console-text.ts';
 import { describeStatus } from '../../../src/cli/output/describe-status.ts';
-import { noExtras } from '../../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { statusJson } from '../../../src/peer/control/json.ts';
-import { notWatching } from '../../../src/peer/control/watches.ts';
+import { stubWatchService } from '../../../src/peer/control/watches.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { WatchedWorld } from '../../github/watch/watched-world.ts';
@@ -14,20 +14,20 @@ test('a pause for the quota stands under "Needs you" and in `peer doctor`, with 
   const watch = watched.watches[0] as Watch;
   const key = watchKeyOf(watch);
   const watcher = watched.watcher('alpha');
-  const end = localTime(new Date(watched.clock.now() + 3_600_000).toISOString());
+  const end = formatLocalTime(new Date(watched.clock.now() + 3_600_000).toISOString());
   await watched.clock.pass(1_000);
   watched.github.rateLimits.use('mesh-bot', 3_500);
   await watched.clock.pass(30_000);
   const here = { lastLookAt: null, refused: [], problem: watcher.status(key)?.problem ?? null };
   watcher.close();
-  const watching = { ...notWatching, here: () => here };
+  const watching = { ...stubWatchService, localStatus: () => here };
   const text = `no PC watches acme/widgets: the rest of the GitHub rate limit is reserved for you: watching continues at ${end}`;
 
   const service = new FakeService();
   service.watched = [{ key, watch, poller: null, isOurs: false }];
   expect(describeStatus(statusJson(service, watching), 0)).toContain(`Needs you 1\n  ${text}`);
   await using world = new World();
-  await world.serve(service, { ...noExtras, watching });
+  await world.serve(service, { ...stubControlDeps, watching });
   await world.run(['doctor']);
   expect(world.stdout.join('\n')).toContain(text);
   service.watched = [{ key, watch, poller: { peer: beta, name: 'beta' }, isOurs: false }];

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { onFailure } from '../../../src/base/supervisor.ts';
 import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
-import { tellUnwatched } from '../../../src/daemon/watching/unwatched-pulls.ts';
+import { reportUnwatchedPulls } from '../../../src/daemon/watching/unwatched-pulls.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
@@ -80,7 +80,7 @@ test.each([
     service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: false }];
   }
   const issues = new WatchedIssues(world.context(setup.env()), service, noSpecialists, () => {});
-  await tellUnwatched(service, issues, client.pulls, now);
+  await reportUnwatchedPulls(service, issues, client.pulls, now);
   expect(setup.github.requests).toHaveLength(requests);
   expect(service.commands).toEqual([]);
 });

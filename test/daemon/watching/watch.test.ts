@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { type RunningWatcher, startWatching } from '../../../src/daemon/watching/start-watching.ts';
-import { noExtras } from '../../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { Setup } from '../../agents/forge/github-setup.ts';
@@ -36,7 +36,7 @@ beforeEach(async () => {
     return { type: 'watched' };
   };
   watching = startWatching(world.context(setup.env()), service, await readCatalogue(world.home), () => {});
-  await world.serve(service, { ...noExtras, watching });
+  await world.serve(service, { ...stubControlDeps, watching });
 });
 afterEach(async () => {
   watching.close();

@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { webhookApp, webhookPath, webhooksFor } from '../../../src/daemon/watching/webhooks.ts';
-import type { Delivery } from '../../../src/github/watch/events.ts';
+import { createWebhookApp, startWebhookListener, webhookPath } from '../../../src/daemon/watching/webhooks.ts';
+import type { WebhookDelivery } from '../../../src/github/watch/events.ts';
 import { World } from '../../cli/world.ts';
 
 /** GitHub's own examples. */
@@ -11,9 +11,9 @@ const secret = 'a long random text';
 const sign = (body: string, key = secret): string => `sha256=${createHmac('sha256', key).update(body).digest('hex')}`;
 
 async function post(body: string, { path = webhookPath, signature = sign(body), type = 'application/json' } = {}) {
-  const delivered: Delivery[] = [];
+  const delivered: WebhookDelivery[] = [];
   const headers = { 'content-type': type, 'x-hub-signature-256': signature };
-  const app = webhookApp(secret, (delivery) => void delivered.push(delivery));
+  const app = createWebhookApp(secret, (delivery) => void delivered.push(delivery));
   const { status } = await app.request(path, { method: 'POST', headers, body });
   return { status, delivered };
 }
@@ -88,7 +88,7 @@ describe('a request is refused', () => {
 test('without a secret, the webhook server does not start, and the error says what to set', async () => {
   using world = new World();
   const address = { host: '127.0.0.1', port: 0 };
-  await expect(webhooksFor(world.context(), { webhook: address }, () => {})).rejects.toThrow(
+  await expect(startWebhookListener(world.context(), { webhook: address }, () => {})).rejects.toThrow(
     /^--webhook needs GITHUB_WEBHOOK_SECRET: set it/,
   );
 });

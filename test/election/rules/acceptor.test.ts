@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
+  initialAcceptorState,
   liveLease,
-  newAcceptor,
   onAccept,
   onPrepare,
   onRelease,
@@ -25,7 +25,7 @@ const first = version(ballot(1), 0);
 
 describe('A1, on prepare', () => {
   it('promises a first ballot durably, and reports the accepted value', () => {
-    const { state, reply, durable } = onPrepare(newAcceptor, prepare(ballot(3)), mono(0));
+    const { state, reply, durable } = onPrepare(initialAcceptorState, prepare(ballot(3)), mono(0));
     expect(reply).toMatchObject({ type: 'promise', ballot: ballot(3), accepted: null, lease: null });
     expect(state.promised).toEqual(ballot(3));
     expect(durable).toBe(true);
@@ -52,7 +52,7 @@ describe('A1, on prepare', () => {
   });
 
   it('rejects a ballot below the promised one', () => {
-    const { state } = onPrepare(newAcceptor, prepare(ballot(5, bert)), mono(0));
+    const { state } = onPrepare(initialAcceptorState, prepare(ballot(5, bert)), mono(0));
     expect(onPrepare(state, prepare(ballot(4)), mono(1)).reply).toMatchObject({
       type: 'prepare-reject',
       promised: ballot(5, bert),
@@ -62,7 +62,7 @@ describe('A1, on prepare', () => {
 
 describe('A2, on accept', () => {
   it('stores, promises and arms the lease for D_A, durably', () => {
-    const { state, reply, durable } = onAccept(newAcceptor, accept(first), mono(100), electorLeaseMs);
+    const { state, reply, durable } = onAccept(initialAcceptorState, accept(first), mono(100), electorLeaseMs);
     expect(reply).toMatchObject({ type: 'accepted', version: first });
     expect(state).toMatchObject({ promised: ballot(1), accepted: { version: first, value: stateOf(anna) } });
     expect(liveLease(state, mono(100 + electorLeaseMs - 1))).not.toBeNull();
@@ -86,7 +86,7 @@ describe('A2, on accept', () => {
   });
 
   it('rejects a ballot below the promised one', () => {
-    const { state } = onPrepare(newAcceptor, prepare(ballot(5, bert)), mono(0));
+    const { state } = onPrepare(initialAcceptorState, prepare(ballot(5, bert)), mono(0));
     expect(onAccept(state, accept(first), mono(1), electorLeaseMs).reply).toMatchObject({ reason: 'promised' });
   });
 
@@ -109,7 +109,9 @@ describe('A2, on accept', () => {
     expect(reply.type).toBe('accepted');
     expect(state.accepted).toEqual({ version: version(ballot(1), 1), valueVersion: first, value: stateOf(anna) });
     expect(liveLease(state, mono(1_000 + electorLeaseMs - 1))).not.toBeNull();
-    expect(onAccept(newAcceptor, renewal, mono(1_000), electorLeaseMs).reply).toMatchObject({ reason: 'need-value' });
+    expect(onAccept(initialAcceptorState, renewal, mono(1_000), electorLeaseMs).reply).toMatchObject({
+      reason: 'need-value',
+    });
   });
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isOffAim, nextElectorate } from '../../../src/election/electorate.ts';
+import { needsReconfiguration, nextElectorate } from '../../../src/election/electorate.ts';
 import { Proposer } from '../../../src/election/proposer.ts';
 import type { Generation } from '../../../src/protocol/generation.ts';
 import { initialState, seal } from '../../../src/protocol/state.ts';
@@ -96,7 +96,7 @@ describe('M2, the seal is committed', () => {
   it('not when only one elector has stored it: a later value without a seal wins', () => {
     const proposer = new Proposer(register, owner(bert), leaseMs);
     const own = ballot(9, bert);
-    proposer.noteNumber(8);
+    proposer.observeBallotNumber(8);
     proposer.prepare(at(0));
     proposer.onPromise(bert, promise(own, reported(version(ballot(2), 0), stateOf(bert))), at(1));
     proposer.onPromise(carl, promise(own, reported(version(ballot(1), 1))), at(1));
@@ -141,9 +141,9 @@ describe('the next electorate', () => {
 
   it('is due if the current one has the wrong size or an elector that is gone', () => {
     const five = peers.slice(0, 5);
-    expect(isOffAim(five, five)).toBe(false);
-    expect(isOffAim(five, peers)).toBe(false);
-    expect(isOffAim(five.slice(0, 3), five)).toBe(true);
-    expect(isOffAim(five, peers.slice(1))).toBe(true);
+    expect(needsReconfiguration(five, five)).toBe(false);
+    expect(needsReconfiguration(five, peers)).toBe(false);
+    expect(needsReconfiguration(five.slice(0, 3), five)).toBe(true);
+    expect(needsReconfiguration(five, peers.slice(1))).toBe(true);
   });
 });

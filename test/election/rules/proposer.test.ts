@@ -36,7 +36,7 @@ function leader(ackedAt: Now = at(10)): Proposer {
 describe('P1, prepare', () => {
   it('chooses a ballot above any that it has seen, with its own incarnation', () => {
     const proposer = proposerOf(3);
-    proposer.noteNumber(6);
+    proposer.observeBallotNumber(6);
     const sent = proposer.prepare(at(0));
     expect(sent.map(({ to }) => to)).toEqual(electors);
     expect(sent[0]?.message).toMatchObject({ type: 'prepare', ballot: ballot(7, anna, 3) });
@@ -84,7 +84,7 @@ describe('P2, counting', () => {
 describe('P3, accept', () => {
   it('continues with the value of the highest reported version, whoever wrote it', () => {
     const proposer = proposerOf();
-    proposer.noteNumber(8);
+    proposer.observeBallotNumber(8);
     proposer.prepare(at(0));
     const low = version(ballot(5, bert), 9);
     const high = version(ballot(6, carl), 0);
@@ -210,7 +210,7 @@ describe('P5, writing and renewing', () => {
     });
     for (const elector of [anna, carl]) proposer.onAccepted(elector, accepted(version(ballot(1), 2)), at(210));
     expect(proposer.committed?.value).toEqual(stateOf(bert));
-    expect(proposer.writing).toBe(false);
+    expect(proposer.isWriting).toBe(false);
   });
 
   it('renews with a majority at a time, and with everybody after a renewal without one', () => {

@@ -1,4 +1,4 @@
-import { type AcceptorState, newAcceptor } from '../../../src/election/acceptor.ts';
+import { type AcceptorState, initialAcceptorState } from '../../../src/election/acceptor.ts';
 import type { Ballot, Owner, Version } from '../../../src/protocol/ballot.ts';
 import { originId } from '../../../src/protocol/generation.ts';
 import type { MessageOf } from '../../../src/protocol/messages.ts';
@@ -54,4 +54,4 @@ export const holding = (of: Version, value: TaskState = stateOf(anna)): Acceptor
   lease: { ballot: of.ballot, until: mono(electorLeaseMs) },
 });
 
-export { newAcceptor };
+export { initialAcceptorState };

@@ -3,12 +3,12 @@ import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { createForgeFor } from '../../../src/agents/forge/select.ts';
+import { createForgeResolver } from '../../../src/agents/forge/select.ts';
 import { isTransient } from '../../../src/base/retry.ts';
 import { checkToken } from '../../../src/github/api/access.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import { loginTrouble } from '../../../src/github/logins/login.ts';
+import { findLoginProblem } from '../../../src/github/logins/login.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { taskOf } from '../../agents/forge/commits.ts';
 import { name, Setup } from '../../agents/forge/github-setup.ts';
@@ -136,7 +136,7 @@ test('requests go through the proxy of the environment, except to hosts in NO_PR
 describe('with a wrong GITHUB_API_URL', () => {
   test('a refused connection is reported with the setting to check', async () => {
     const settings = gitHubSettings({ GITHUB_API_URL: 'http://127.0.0.1:9' });
-    const reading = new GitHub(settings, { pausesMs: [] }).repository(name);
+    const reading = new GitHub(settings, { retryDelaysMs: [] }).repository(name);
     await expect(reading).rejects.toMatchObject({ name: 'ForgeError', code: 'network', status: null });
     await expect(reading).rejects.toThrow(
       /http:\/\/127\.0\.0\.1:9 .*: check the network, and GITHUB_SERVER_URL or GITHUB_API_URL/,
@@ -184,7 +184,7 @@ describe('the GitHub settings', () => {
     const { login, fetch: _, ...urls } = gitHubSettings(env);
     expect(urls).toEqual({ apiUrl: 'https://ghe.test/api/v3', serverUrl: 'https://ghe.test' });
     expect(await login.token(null)).toBe('t');
-    expect(login.renewal).toBe('set GH_TOKEN to a valid one');
+    expect(login.renewalHint).toBe('set GH_TOKEN to a valid one');
   });
 });
 
@@ -192,12 +192,12 @@ describe('the forge of a repository', () => {
   const github = { type: 'github', owner: 'acme', name: 'widgets' } as const;
 
   test('on GitHub needs a token', () => {
-    expect(createForgeFor({})(github)).toMatchObject({ noAccess: { code: 'no-token' } });
+    expect(createForgeResolver({})(github)).toMatchObject({ noAccess: { code: 'no-token' } });
   });
 
   test('on GitHub gives git the token, but not in the URL', async () => {
     await using setup = await Setup.start();
-    const forge = createForgeFor(setup.env())(github);
+    const forge = createForgeResolver(setup.env())(github);
     if ('noAccess' in forge) throw new Error(forge.noAccess.code);
     expect(forge.opensPullRequests).toBe(true);
     const { url, authorization } = await forge.remote();
@@ -210,7 +210,7 @@ describe('the forge of a repository', () => {
     [{ type: 'git', url: 'https://git.test/x.git' } as const, 'https://git.test/x.git'],
     [{ type: 'path', path: '/srv/x.git', host: 'h' as HostId } as const, '/srv/x.git'],
   ])('outside GitHub never gets the token', async (repository, url) => {
-    const forge = createForgeFor({ GITHUB_TOKEN: 'secret' })(repository);
+    const forge = createForgeResolver({ GITHUB_TOKEN: 'secret' })(repository);
     if ('noAccess' in forge) throw new Error(forge.noAccess.code);
     expect(await forge.remote()).toEqual({ url, authorization: null });
     expect(forge.opensPullRequests).toBe(false);
@@ -249,9 +249,9 @@ describe('checking the token', () => {
     const { login } = gitHubSettings(env);
     setup.github.plan('users/get-authenticated', { type: 'answer', status: 401 });
     await checkToken(env);
-    expect(loginTrouble(login)).toEqual({ code: 'token-rejected' });
+    expect(findLoginProblem(login)).toEqual({ code: 'token-rejected' });
     await checkToken(env);
-    expect(loginTrouble(login)).toBeNull();
-    expect(loginTrouble(gitHubSettings({}).login)).toEqual({ code: 'no-token' });
+    expect(findLoginProblem(login)).toBeNull();
+    expect(findLoginProblem(gitHubSettings({}).login)).toEqual({ code: 'no-token' });
   });
 });

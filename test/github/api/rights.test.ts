@@ -3,14 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { rightsText } from '../../../src/cli/github/rights.ts';
-import { rightsIn } from '../../../src/github/api/rights.ts';
+import { checkPermissions } from '../../../src/github/api/rights.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { name, Setup } from '../../agents/forge/github-setup.ts';
 import { useFolder } from '../../agents/support.ts';
 
 const folder = useFolder();
 const textFor = async (setup: Setup, env = setup.env()) =>
-  rightsText('acme/widgets', await rightsIn(gitHubSettings(env), name));
+  rightsText('acme/widgets', await checkPermissions(gitHubSettings(env), name));
 
 describe('the missing rights of a login are found without writing anything', () => {
   test('for a classic token, from its scopes', async () => {
@@ -54,6 +54,6 @@ describe('the missing rights of a login are found without writing anything', () 
     expect(await textFor(setup, env)).toBe(
       'acme/widgets: the login cannot open pull requests (it needs pull_requests: write), label and comment on issues (it needs issues: write), read checks (it needs actions: read), read checks of other services (it needs checks: read)',
     );
-    await expect(setup.forgeOf(env).requireRights()).rejects.toThrow('give it pull_requests: write');
+    await expect(setup.forgeOf(env).assertCanPublish()).rejects.toThrow('give it pull_requests: write');
   });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createOctokit } from '../../../src/github/api/github-http.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import { keepAnswers } from '../../../src/github/api/unchanged.ts';
+import { installEtagCache } from '../../../src/github/api/unchanged.ts';
 import { listenLocally } from '../../support/git-server.ts';
 
 test('logs are not kept in memory, as they may have many megabytes', async () => {
@@ -13,7 +13,7 @@ test('logs are not kept in memory, as they may have many megabytes', async () =>
     response.writeHead(200, { 'content-type': type, etag: '"0x8D"' }).end('[]');
   });
   const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  keepAnswers(octokit);
+  installEtagCache(octokit);
   for (const path of ['/logs', '/logs', '/list', '/list']) await octokit.request(`GET ${path}`);
   expect(asked).toEqual([
     ['/logs', undefined],
@@ -33,7 +33,7 @@ test('an answer is read again if the connection broke in the middle of it', asyn
     response.write('[1,', () => response.destroy());
   });
   const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  keepAnswers(octokit);
+  installEtagCache(octokit);
   await expect(octokit.request('GET /list')).rejects.toMatchObject({ code: 'network' });
   isBroken = false;
   expect((await octokit.request('GET /list')).data).toEqual([1, 2, 3]);
@@ -49,7 +49,7 @@ test('a second page is found although the full first one has not changed', async
     response.writeHead(200, { 'content-type': 'application/json', etag }).end(body);
   });
   const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  keepAnswers(octokit);
+  installEtagCache(octokit);
   const list = () => octokit.paginate('GET /list', { per_page: 2 });
   expect([await list(), await list()]).toEqual([items, items]);
   items.push(3);

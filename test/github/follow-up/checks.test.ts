@@ -15,5 +15,5 @@ test.each([
   // Octokit reads the address of an answer to find the next page.
   const fetch = async (url: string) => Object.defineProperty(Response.json(answer), 'url', { value: url });
   const client = new CheckClient(new Octokit({ request: { fetch } }), () => 0);
-  expect(await client.of({ owner: 'acme', repo: 'widgets' }, 'main')).toMatchObject([{ name: 'ci', state }]);
+  expect(await client.listForCommit({ owner: 'acme', repo: 'widgets' }, 'main')).toMatchObject([{ name: 'ci', state }]);
 });

@@ -6,7 +6,7 @@ import { Follower } from '../../../src/github/follow-up/follower.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/github/follow-up/pull-mesh.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullFacts } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
@@ -20,7 +20,7 @@ export class Followed implements AsyncDisposable {
   readonly github: FakeGitHub;
   readonly pull: number;
   readonly tasks: (FollowUpTask & FollowUpDraft)[] = [];
-  told: PullFacts | undefined;
+  told: PullRequestStatus | undefined;
   readonly warnings: string[] = [];
   readonly #folder: string;
   readonly #gitDir: string;
@@ -41,20 +41,20 @@ export class Followed implements AsyncDisposable {
     this.#follower = new Follower({
       client: new WatchClient(gitHubSettings(env), now).pulls,
       now,
-      mayAsk: async (login) => login === 'anna' || login === 'mesh-bot',
+      canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
       isRequest: (body) => body.startsWith('/peer '),
-      isOrder: async () => false,
+      handleCommand: async () => false,
       ...{ isStopped: () => false, continuedAt: () => null, adopted: () => [] },
       mesh: {
         isFull: () => false,
         ownPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
         followUps: () => this.tasks,
-        followUp: async (_, draft) =>
+        submitFollowUp: async (_, draft) =>
           this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
         cancelFollowUps: async () => {},
         warnOfPull: (_, __, problem) => void this.warnings.push(problem),
         warnOfMerging: (_, problem) => void this.warnings.push(problem),
-        tellPulls: async ([told]) => {
+        broadcastPulls: async ([told]) => {
           this.told = told;
         },
       },
@@ -111,7 +111,7 @@ export class Followed implements AsyncDisposable {
 
   async look(afterMs = 0): Promise<void> {
     this.#clock.ms += afterMs;
-    await this.#follower.look({ ...name, budgetUsd: null, ...this.#watch });
+    await this.#follower.poll({ ...name, budgetUsd: null, ...this.#watch });
   }
 
   /** What the mesh has said on the pull request. */

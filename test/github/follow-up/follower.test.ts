@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { Follower } from '../../../src/github/follow-up/follower.ts';
-import type { FollowUpDraft, FollowUpTask, OwnPull, PullMesh } from '../../../src/github/follow-up/pull-mesh.ts';
+import type { FollowUpDraft, FollowUpTask, PullMesh, TrackedPull } from '../../../src/github/follow-up/pull-mesh.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullFacts } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 
@@ -22,9 +22,9 @@ let pull = 0;
 let head = '';
 /** What the mesh knows. */
 let tasks: (FollowUpTask & FollowUpDraft)[] = [];
-let told: readonly PullFacts[] = [];
+let told: readonly PullRequestStatus[] = [];
 let warnings: string[] = [];
-let issue: OwnPull['issue'] = null;
+let issue: TrackedPull['issue'] = null;
 let heard: readonly number[] = [];
 let isStopped = false;
 let continuedAt: WallMs | null = null;
@@ -34,7 +34,7 @@ let meanwhile = (): void => {};
 let follower: Follower;
 
 const now = (): WallMs => wallMs(nowMs);
-const look = (): Promise<void> => follower.look(name);
+const look = (): Promise<void> => follower.poll(name);
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'follow-'));
@@ -54,14 +54,14 @@ beforeEach(async () => {
   const mesh: PullMesh = {
     ...{ isFull: () => false, followUps: () => tasks },
     ownPulls: () => [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, heard })),
-    followUp: async (_, draft) =>
+    submitFollowUp: async (_, draft) =>
       tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
     cancelFollowUps: async () => {
       tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
     },
     warnOfPull: (_, number, problem) => void warnings.push(`${number}: ${problem}`),
     warnOfMerging: () => {},
-    tellPulls: async (pulls) => {
+    broadcastPulls: async (pulls) => {
       told = pulls;
     },
   };
@@ -77,9 +77,9 @@ beforeEach(async () => {
     isStopped: () => isStopped,
     continuedAt: () => continuedAt,
     isRequest: (body: string) => body.startsWith('/peer '),
-    ...{ adopted: () => [], isOrder: async () => false },
+    ...{ adopted: () => [], handleCommand: async () => false },
   };
-  follower = new Follower({ client, mesh, now, mayAsk: async (login) => login === 'anna', ...asked });
+  follower = new Follower({ client, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });
 });
 afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });

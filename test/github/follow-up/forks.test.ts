@@ -63,9 +63,9 @@ test('an agent starts from the branch in the fork, and its commits go there', as
 
 test('a fork whose author does not let maintainers push is refused', async () => {
   const { pulls } = new WatchClient(settings, now);
-  expect(await pulls.obstacleTo(name, 1, now())).toBeNull();
+  expect(await pulls.findCommandObstacle(name, 1, now())).toBeNull();
   const number = github.openPull({ title: 'Mine', head: 'main', base: 'main', fork: 'eve/gadgets' });
-  expect(await pulls.obstacleTo(name, number, now())).toMatch(/does not let maintainers push to it$/);
+  expect(await pulls.findCommandObstacle(name, number, now())).toMatch(/does not let maintainers push to it$/);
 });
 
 /** Somebody has asked the mesh to look after the pull request. */
@@ -74,13 +74,18 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
     ...{ client: new WatchClient(settings, now).pulls, now },
     mesh: {
       isFull: () => false,
-      ...{ ownPulls: () => [], followUps: () => tasks, tellPulls: async () => {}, cancelFollowUps: async () => {} },
+      ...{
+        ownPulls: () => [],
+        followUps: () => tasks,
+        broadcastPulls: async () => {},
+        cancelFollowUps: async () => {},
+      },
       ...{ warnOfPull: () => {}, warnOfMerging: () => {} },
-      followUp: async (_, draft) =>
+      submitFollowUp: async (_, draft) =>
         tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
     },
-    mayAsk: async (login) => login === 'anna',
-    ...{ isRequest: () => false, isOrder: async () => false, isStopped: () => false, continuedAt: () => null },
+    canRequestWork: async (login) => login === 'anna',
+    ...{ isRequest: () => false, handleCommand: async () => false, isStopped: () => false, continuedAt: () => null },
     adopted: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
   });
 }
@@ -89,8 +94,8 @@ test('no agent works on a fork to which nobody here may push any more', async ()
   const tasks: (FollowUpTask & FollowUpDraft)[] = [];
   const follower = followerOf(tasks, now);
   github.lockFork(1);
-  await follower.look({ ...name, budgetUsd: null });
-  await follower.look({ ...name, budgetUsd: null });
+  await follower.poll({ ...name, budgetUsd: null });
+  await follower.poll({ ...name, budgetUsd: null });
   expect(tasks).toEqual([]);
   expect(github.comments(1).map(({ body }) => body)).toEqual([
     expect.stringContaining('its author does not let maintainers push to it'),
@@ -103,12 +108,12 @@ test('new commits by a stranger start nothing until somebody has asked again', a
   const follower = followerOf(tasks, () => askedAt);
   nowMs += 60_000;
   github.pushed('eve/gadgets');
-  await follower.look({ ...name, budgetUsd: null });
-  await follower.look({ ...name, budgetUsd: null });
+  await follower.poll({ ...name, budgetUsd: null });
+  await follower.poll({ ...name, budgetUsd: null });
   expect(tasks).toEqual([]);
   expect(github.comments(1).map(({ body }) => body)).toEqual([expect.stringContaining('comment `/peer` again')]);
   askedAt = now();
-  await follower.look({ ...name, budgetUsd: null });
+  await follower.poll({ ...name, budgetUsd: null });
   const where = { owner: 'eve', name: 'gadgets', branch: 'main' };
   expect(tasks).toMatchObject([{ source: { why: 'checks', branch: 'pull/1/head', fork: where, adopted: true } }]);
 });

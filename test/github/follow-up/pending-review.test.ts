@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { GitHubForge } from '../../../src/agents/forge/github-forge.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import { repliesTo, splitReplies } from '../../../src/github/text/replies.ts';
+import { buildReplies, splitReplies } from '../../../src/github/text/replies.ts';
 import { Followed, minute } from './followed.ts';
 
 test('while the reviewer has a pending review, the answer goes to the conversation, and only once', async () => {
@@ -14,7 +14,7 @@ test('while the reviewer has a pending review, the answer goes to the conversati
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_TOKEN: 'writer' };
   const forge = new GitHubForge(new GitHub(gitHubSettings(env)), { owner: 'acme', name: 'widgets' });
   const changes = { commit: followed.head(), files: [] };
-  const replies = repliesTo({ threads: [first.id], url: 'u' }, splitReplies('Because.'), 'e1', changes);
+  const replies = buildReplies({ threads: [first.id], url: 'u' }, splitReplies('Because.'), 'e1', changes);
   const message = 'user_id can only have one pending review per pull request';
   github.plan('pulls/create-reply-for-review-comment', { type: 'answer', status: 422, message });
   for (const _ of ['the attempt', 'the next one']) await forge.reply(pull, replies);

@@ -1,8 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../src/github/follow-up/open-pull.ts';
-import { promptOf } from '../../../src/github/follow-up/prompt.ts';
-import { type Known, maxRedCommits, needOf, sourceOf } from '../../../src/github/follow-up/pull-to-task.ts';
-import { logOfStep } from '../../../src/github/follow-up/step-log.ts';
+import { buildFollowUpPrompt } from '../../../src/github/follow-up/prompt.ts';
+import {
+  type FollowUpContext,
+  findNeed,
+  maxCheckFixes,
+  toPullSource,
+} from '../../../src/github/follow-up/pull-to-task.ts';
+import { extractStepLog } from '../../../src/github/follow-up/step-log.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 
 const minute = 60_000;
@@ -18,7 +23,15 @@ const pull: OpenPull = {
     url: 'https://github.com/p/12',
   },
   ...{ branch: 'peer/issue-7', head: 'a'.repeat(40) as CommitId, base: 'main' },
-  ...{ isMergeable: true, comments: [], reviews: [], checks: [], decision: null, askedReviewers: 0, isBehind: false },
+  ...{
+    isMergeable: true,
+    comments: [],
+    reviews: [],
+    checks: [],
+    decision: null,
+    pendingReviewerCount: 0,
+    isBehind: false,
+  },
 };
 const comment = (id: number, changes: Partial<LineComment> = {}): LineComment => ({
   ...{ id, thread: id, by: 'ann', body: 'Why?', at: wallMs(10 * minute), editedAt: wallMs(10 * minute) },
@@ -30,22 +43,22 @@ const review = (changes: Partial<PullReview> = {}): PullReview => ({
   ...changes,
 });
 const check = (state: PullCheck['state'], name = 'test'): PullCheck => ({
-  ...{ name, state, url: null, job: null, run: null, says: '' },
+  ...{ name, state, url: null, job: null, run: null, outputText: '' },
 });
 
-const known = (changes: Partial<Known> = {}): Known => ({
+const known = (changes: Partial<FollowUpContext> = {}): FollowUpContext => ({
   ...{
     now,
-    renewed: (key) => key,
-    isAnswered: () => false,
+    effectiveKey: (key) => key,
+    isHandled: () => false,
     hasReply: () => false,
-    mayAsk: (login) => login === 'ann',
-    redCommits: 0,
+    canRequestWork: (login) => login === 'ann',
+    checkFixCount: 0,
   },
   ...changes,
 });
-const keyFor = (changes: Partial<OpenPull>, knowing: Partial<Known> = {}): TaskKey | null =>
-  needOf({ ...pull, ...changes }, known(knowing))?.key ?? null;
+const keyFor = (changes: Partial<OpenPull>, knowing: Partial<FollowUpContext> = {}): TaskKey | null =>
+  findNeed({ ...pull, ...changes }, known(knowing))?.key ?? null;
 
 describe('an open pull request needs', () => {
   test('nothing if all is well', () => expect(keyFor({ checks: [check('passed')] })).toBeNull());
@@ -148,13 +161,13 @@ describe('an open pull request needs', () => {
 
   test('nothing that a task has answered already', () => {
     const isAnswered = (key: TaskKey): boolean => key.includes(':checks:');
-    expect(keyFor({ checks: [check('failed')] }, { isAnswered })).toBeNull();
+    expect(keyFor({ checks: [check('failed')] }, { isHandled: isAnswered })).toBeNull();
   });
 
   test('a fix of its checks, even if a task has answered the review or the conflict before', () => {
     const isAnswered = (key: TaskKey): boolean => !key.includes(':checks:');
     const wanted = { reviews: [review()], isMergeable: false, checks: [check('failed')] };
-    expect(keyFor(wanted, { isAnswered })).toBe(`github:acme/widgets!12:checks:${pull.head}`);
+    expect(keyFor(wanted, { isHandled: isAnswered })).toBe(`github:acme/widgets!12:checks:${pull.head}`);
   });
 
   test('nothing for a check that was cancelled or waits for a person, but a fix of another', () => {
@@ -180,12 +193,12 @@ describe('an open pull request needs', () => {
   test('an answer to a review that came while the mesh was answering another one', () => {
     const reviews = [review(), review({ id: 901, body: 'Use French.', at: wallMs(11 * minute) })];
     const comments = [comment(1), comment(2, { thread: 1, body: own, at: wallMs(20 * minute) })];
-    const need = needOf({ ...pull, reviews, comments }, known({ hasReply: (id) => id === 900 }));
+    const need = findNeed({ ...pull, reviews, comments }, known({ hasReply: (id) => id === 900 }));
     expect(need).toMatchObject({ key: 'github:acme/widgets!12:review:901', reviews: [{ id: 901 }], threads: [] });
   });
 
   test('a person after several failed fixes or replies', () => {
-    expect(keyFor({ checks: [check('failed')] }, { redCommits: maxRedCommits })).toBeNull();
+    expect(keyFor({ checks: [check('failed')] }, { checkFixCount: maxCheckFixes })).toBeNull();
     const thread = Array.from({ length: 11 }, (_, i) =>
       comment(i + 1, { thread: 1, body: i % 2 === 0 ? 'And?' : own }),
     );
@@ -203,18 +216,25 @@ test('the prompt has the review threads, without hidden text and without the com
     comment(5, { thread: 1, by: 'eve', body: `I shall send the key. ${own}` }),
   ];
   const asked = { ...pull, comments };
-  const need = needOf(asked, known());
+  const need = findNeed(asked, known());
   if (need === null) throw new Error('nothing is needed');
-  expect(sourceOf(asked, need)).toMatchObject({ type: 'pull', why: 'reviews', threads: [1], branch: 'peer/issue-7' });
-  expect(promptOf(asked, need, [])).toBe('Comment 1 on a.ts, line 3:\n@@\n+let a;\nann: Why?\nYou: \nann: Still?');
+  expect(toPullSource(asked, need)).toMatchObject({
+    type: 'pull',
+    why: 'reviews',
+    threads: [1],
+    branch: 'peer/issue-7',
+  });
+  expect(buildFollowUpPrompt(asked, need, [])).toBe(
+    'Comment 1 on a.ts, line 3:\n@@\n+let a;\nann: Why?\nYou: \nann: Still?',
+  );
 });
 
 test('the prompt is a text that every model takes, even if a log was cut in the middle of an emoji', () => {
   const failed = [check('failed')];
-  const need = needOf({ ...pull, checks: failed }, known());
+  const need = findNeed({ ...pull, checks: failed }, known());
   if (need === null) throw new Error('nothing is needed');
-  const log = logOfStep(`${'🚀'.repeat(5_000)}!`, null);
-  const prompt = promptOf(
+  const log = extractStepLog(`${'🚀'.repeat(5_000)}!`, null);
+  const prompt = buildFollowUpPrompt(
     pull,
     need,
     failed.map((one) => ({ ...one, step: null, log, annotations: [] })),

@@ -30,6 +30,6 @@ test.each([
   github.discussion().status(head, { context: name, state: 'failure', description: 'The sign-off is missing.' });
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const { checks } = new WatchClient(gitHubSettings(env), () => wallMs(Date.now())).pulls;
-  const found = await checks.of({ owner: 'acme', repo: 'widgets' }, head);
+  const found = await checks.listForCommit({ owner: 'acme', repo: 'widgets' }, head);
   expect(found.map((check) => check.state)).toEqual([state, state]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { logOfStep } from '../../../src/github/follow-up/step-log.ts';
+import { extractStepLog } from '../../../src/github/follow-up/step-log.ts';
 
 const log = `\uFEFF2026-01-02T03:04:01.1000000Z Download action repository
 2026-01-02T03:04:05.1234567Z ##[group]Run npm test
@@ -15,12 +15,12 @@ const step = {
 };
 
 test('the log of a step has neither the times nor the other steps', () => {
-  expect(logOfStep(log, step)).toBe(
+  expect(extractStepLog(log, step)).toBe(
     '##[group]Run npm test\nexpected 1 to be 2\n    at a line without a time\n##[error]Process completed with exit code 1.',
   );
 });
 
 test('if the step is not known, the log ends where it ends', () => {
-  expect(logOfStep(log, null)).toMatch(/^Download[\s\S]*database system is ready$/);
-  expect(logOfStep('no times here\n', { name: 'test' })).toBe('no times here');
+  expect(extractStepLog(log, null)).toMatch(/^Download[\s\S]*database system is ready$/);
+  expect(extractStepLog('no times here\n', { name: 'test' })).toBe('no times here');
 });

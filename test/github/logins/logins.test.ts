@@ -143,11 +143,11 @@ test('gh is asked for a token again after a minute, so a person can log in while
   const original = performance.now.bind(performance);
   performance.now = () => original() + now;
   try {
-    expect([await login.token(null), login.isThere]).toEqual([null, false]);
+    expect([await login.token(null), login.isAvailable]).toEqual([null, false]);
     writeFileSync(gh, '#!/bin/sh\necho new\n');
     expect(await login.token(null)).toBeNull();
     now = 61_000;
-    expect([await login.token(null), login.isThere]).toEqual(['new', true]);
+    expect([await login.token(null), login.isAvailable]).toEqual(['new', true]);
   } finally {
     performance.now = original;
   }

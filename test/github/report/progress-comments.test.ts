@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { BlockedClient } from '../../../src/github/blocked/client.ts';
 import { ProgressComments } from '../../../src/github/report/progress-comments.ts';
-import type { Reported } from '../../../src/github/report/progress-text.ts';
+import type { ReportedTask } from '../../../src/github/report/progress-text.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import type { Source } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/record.ts';
 import { initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { name as repository, Setup } from '../../agents/forge/github-setup.ts';
@@ -45,9 +45,9 @@ class TestClock {
 function reported(
   phase: TaskState['phase'],
   { round = 1, byHand = false, stalled = null as TaskView['stalled'] } = {},
-): Reported {
+): ReportedTask {
   const trigger = { event: 'label', by: 'bob', at: wallMs(1_000) } as const;
-  const source: Source = {
+  const source: TaskSource = {
     type: 'issue',
     number: 7,
     url: 'u',
@@ -161,9 +161,9 @@ test('while the next request waits for other issues, the result of the last one 
   await using _ = setup;
   const reporter = poller();
   await reporter.report(name, [done], nameOf);
-  await new BlockedClient(setup.api().octokit).say(repository, 7, ['#5']);
+  await new BlockedClient(setup.api().octokit).updateProgressComment(repository, 7, ['#5']);
   expect(texts()).toEqual(['waits until #5 is closed.']);
-  reporter.recheck();
+  reporter.invalidateCache();
   await clock.pass(5_000);
   await reporter.report(name, [done], nameOf);
   expect(texts()).toEqual(['waits until #5 is closed.']);
@@ -220,7 +220,7 @@ test('a PC that was just started says nothing about older tasks until the others
   expect(texts()).toEqual([`waits until more PCs are on: \`peer task ${open.task.id.slice(0, 8)}\` says why.`]);
   // They were cut off from each other until now.
   await left.report(name, [done], nameOf);
-  left.recheck();
+  left.invalidateCache();
   await left.report(name, [done], nameOf);
   expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
 });
@@ -235,7 +235,7 @@ test('a comment that a person deleted is not written again until the next reques
   setup.github.removeComments(7);
   await clock.pass(5_000);
   await comments.report(name, [working], nameOf);
-  other.recheck();
+  other.invalidateCache();
   await other.report(name, [working], nameOf);
   expect(texts()).toEqual([]);
   const second = reported({ name: 'open' }, { round: 2 });

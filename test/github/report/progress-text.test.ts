@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { progressText } from '../../../src/github/report/progress-text.ts';
+import { formatProgress } from '../../../src/github/report/progress-text.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { DeclineGroup } from '../../../src/protocol/causes.ts';
@@ -59,13 +59,14 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   const id = task.id.slice(0, 8);
   const whole = (text: string) =>
     `**issue-mesh** ${text.replace('ID', id)}\n\n<sub>task \`${id}\`, 2 attempts, $0.42</sub>`;
-  expect(progressText({ task, pull: null, failed: [] }, null)).toBe(whole(publicText));
-  expect(progressText({ task, pull: null, failed: [] }, () => 'desk')).toBe(whole(privateText));
+  expect(formatProgress({ task, pull: null, failed: [] }, null)).toBe(whole(publicText));
+  expect(formatProgress({ task, pull: null, failed: [] }, () => 'desk')).toBe(whole(privateText));
 });
 
 test('the result says if a person has stopped the work on the pull request', () => {
   const task = taskIn({ name: 'done', result: result() });
-  const textWith = (isStopped: boolean) => progressText({ task, pull: { state: 'open', isStopped }, failed: [] }, null);
+  const textWith = (isStopped: boolean) =>
+    formatProgress({ task, pull: { state: 'open', isStopped }, failed: [] }, null);
   expect(textWith(true)).toContain('is done: #12\n\nThe work on #12 was stopped. To continue it, ');
   expect(textWith(false)).toContain('is done: #12\n\n<sub>');
 });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { summaryText } from '../../../src/github/text/summary.ts';
+import { sanitizeSummary } from '../../../src/github/text/summary.ts';
 
 /** `|` stands for the invisible character that keeps GitHub from acting. */
-const shown = (text: string): string => summaryText(text).replaceAll('\u200B', '|');
+const shown = (text: string): string => sanitizeSummary(text).replaceAll('\u200B', '|');
 
 test('a summary keeps its formatting', () => {
   const text = 'I fixed **two** things:\n\n- `a.ts`: a *new* check\n- tests\n\n```ts\nconst a = [1]; // @x\n```';
@@ -36,6 +36,6 @@ describe('a summary cannot trigger or fake anything on GitHub by', () => {
 
   test('being converted twice', () => {
     const text = 'a_b *c* `d` \\*e\\* [f] <g@h.test> 1 < 2 & #3';
-    expect(summaryText(summaryText(text))).toBe(summaryText(text));
+    expect(sanitizeSummary(sanitizeSummary(text))).toBe(sanitizeSummary(text));
   });
 });

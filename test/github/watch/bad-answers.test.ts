@@ -28,14 +28,14 @@ test.each([
     GITHUB_TOKEN: 't',
   });
   const client = new WatchClient(settings, () => wallMs(0));
-  const github = new GitHub(settings, { pausesMs: [] });
+  const github = new GitHub(settings, { retryDelaysMs: [] });
   const issues = new IssueClient(github.octokit, name);
   const calls = [
-    () => client.find(name),
+    () => client.resolveRepository(name),
     () => client.pulls.read(name, 1, () => false),
     () => client.pulls.wasOpen(name, 1, wallMs(0)),
-    () => client.pulls.checks.ofBranch({ owner: 'acme', repo: 'widgets' }, 'main'),
-    () => client.blocked.labelled(name, 'peer'),
+    () => client.pulls.checks.listForBranch({ owner: 'acme', repo: 'widgets' }, 'main'),
+    () => client.blocked.listLabelledIssues(name, 'peer'),
     () => github.pullTemplate(name),
     () => issues.comments(1),
     () => issues.comment(1, 'Hello'),

@@ -62,7 +62,7 @@ export class FakeDesk implements EventContext {
     return null;
   }
   readonly said: string[] = [];
-  async say({ text }: TriggerEvent): Promise<void> {
+  async sendNote({ text }: TriggerEvent): Promise<void> {
     this.said.push(text);
   }
   async stop(trigger: TriggerEvent): Promise<void> {
@@ -81,7 +81,7 @@ export class FakeDesk implements EventContext {
   async react(_trigger: TriggerEvent, isAccepted: boolean): Promise<void> {
     this.reactions.push(isAccepted ? 'eyes' : 'confused');
   }
-  tell(_trigger: TriggerEvent, refusal: string | null): void {
+  notify(_trigger: TriggerEvent, refusal: string | null): void {
     if (refusal !== null) this.refused.push(refusal);
   }
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { peerLineIn } from '../../../src/github/watch/peer-lines.ts';
+import { parsePeerCommand } from '../../../src/github/watch/peer-lines.ts';
 
 const known = new Set(['backend', 'testing', 'general']);
-const read = (comment: string) => peerLineIn(comment, (name) => known.has(name));
+const read = (comment: string) => parsePeerCommand(comment, (name) => known.has(name));
 const start = (...specialties: string[]) => ({ type: 'start', specialties });
 
 describe('a comment with /peer', () => {

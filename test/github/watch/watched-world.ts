@@ -69,7 +69,7 @@ export class WatchedWorld implements AsyncDisposable {
           const canPoll = this.polls.get(name)?.includes(key) === true;
           return { key, watch, isOurs: isOurs() && canPoll, ...(this.isLeft && { isLeft: true }) };
         }),
-      notePolls: async (keys) => {
+      advertisePollable: async (keys) => {
         this.polls.set(name, keys);
         refresh();
       },
@@ -87,21 +87,21 @@ export class WatchedWorld implements AsyncDisposable {
         return null;
       },
       stop: async (key) => this.end(key),
-      say: async () => {},
-      ...{ ownPulls: () => [], followUps: () => [], followUp: async () => true, tellPulls: async () => {} },
+      sendNote: async () => {},
+      ...{ ownPulls: () => [], followUps: () => [], submitFollowUp: async () => true, broadcastPulls: async () => {} },
       ...{ cancelFollowUps: async () => {}, warnOfPull: () => {}, warnOfMerging: () => {} },
     };
     const watcher = new Watcher({
       client: new WatchClient(gitHubSettings(env), this.clock.now),
       mesh,
       clock: this.clock,
-      renew: async (key, present) => {
+      updateWatch: async (key, present) => {
         const others = this.watches.filter((watch) => ![key, watchKeyOf(present)].includes(watchKeyOf(watch)));
         this.watches = [...others, present];
         for (const other of this.#refresh) other();
         return true;
       },
-      tell: (_, { issue }, refusal) => void this.told.push(refusal === null ? `${name} took #${issue}` : refusal),
+      onTrigger: (_, { issue }, refusal) => void this.told.push(refusal === null ? `${name} took #${issue}` : refusal),
       warn: (_, problem) => void this.told.push(`${name}: ${problem ?? 'polls again'}`),
     });
     refresh = () => watcher.refresh();

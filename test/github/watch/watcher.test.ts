@@ -115,7 +115,7 @@ test('a webhook starts work on a PC that does not poll, unless the repository is
   const by = { login: 'anna', id: 1, isBot: false };
   const hook = (issue: number): Promise<boolean> => {
     const event = { type: 'labeled', id: `${issue}`, issue, by, at: world.clock.now(), label: 'peer' } as const;
-    return watcher.deliver({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
+    return watcher.handleWebhook({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
   };
   expect(await hook(1)).toBe(true);
   world.isLeft = true;
@@ -249,7 +249,7 @@ describe('a labelled issue that others block', () => {
     await world.clock.pass(minute);
     for (const issue of [2, 3]) world.github.change('closed', issue, 'anna');
     const event = { type: 'closed', id: '3', issue: 3, by: null, at: world.clock.now() } as const;
-    await watcher.deliver({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
+    await watcher.handleWebhook({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
     await world.clock.pass(5_000);
     expect(world.started).toEqual({ '#1': 1 });
     watcher.close();

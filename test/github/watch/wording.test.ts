@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { wordingOf } from '../../../src/github/watch/wording.ts';
+import { classifyIntent } from '../../../src/github/watch/wording.ts';
 
 /** One line each, as people type them after `/peer`. */
 const lines = (text: string): readonly string[] => text.trim().split(/\n */);
@@ -158,21 +158,21 @@ const vague = lines(`
 
 describe('after `/peer`', () => {
   test.each(work)('%j starts work', (line) => {
-    expect(wordingOf(line)).toMatchObject({ type: 'start', isVague: false });
+    expect(classifyIntent(line)).toMatchObject({ type: 'start', isVague: false });
   });
 
   test.each(stops)('%j stops it', (line) => {
-    expect(wordingOf(line)).toMatchObject({ type: 'stop', isVague: false });
+    expect(classifyIntent(line)).toMatchObject({ type: 'stop', isVague: false });
   });
 
   test.each(vague)('%j is not clear', (line) => {
-    expect(wordingOf(line)).toMatchObject({ isVague: true });
+    expect(classifyIntent(line)).toMatchObject({ isVague: true });
   });
 
   test.each(['', 'please', 'continue', 'Retry!', 'go on', 'restart the task'])(
     '%j says nothing about what to do',
     (line) => {
-      expect(wordingOf(line)).toMatchObject({ type: 'start', isPlain: true });
+      expect(classifyIntent(line)).toMatchObject({ type: 'start', isPlain: true });
     },
   );
 });

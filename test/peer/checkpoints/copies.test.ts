@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Copies } from '../../../src/peer/checkpoints/copies.ts';
+import { CheckpointTransfers } from '../../../src/peer/checkpoints/copies.ts';
 import { CheckpointFolder } from '../../../src/peer/checkpoints/folder.ts';
 import type { BlobId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -16,7 +16,7 @@ const { signal } = new AbortController();
 
 let home = '';
 let open: Set<TaskId>;
-let all: Map<PeerId, Copies>;
+let all: Map<PeerId, CheckpointTransfers>;
 /** Peers that do not answer until they are released. */
 let stuck: Map<PeerId, Promise<void>>;
 let asked: Set<PeerId>;
@@ -45,13 +45,16 @@ beforeEach(() => {
       const folder = new CheckpointFolder(join(home, self));
       const isKept = (id: TaskId): boolean => open.has(id);
       const takes = async (id: TaskId, _: BlobId, from: PeerId): Promise<boolean> => isKept(id) && from !== stranger;
-      return [self, new Copies({ self, folder, network, isKept, takes, log: () => {} })];
+      return [
+        self,
+        new CheckpointTransfers({ self, folder, network, isNeeded: isKept, shouldAccept: takes, log: () => {} }),
+      ];
     }),
   );
 });
 afterEach(() => rmSync(home, { recursive: true }));
 
-function copiesOf(peer: PeerId): Copies {
+function copiesOf(peer: PeerId): CheckpointTransfers {
   const copies = all.get(peer);
   if (copies === undefined) throw new Error('not connected');
   return copies;
@@ -60,7 +63,7 @@ function copiesOf(peer: PeerId): Copies {
 async function keepAt(peer: PeerId): Promise<void> {
   const file = join(home, 'made');
   writeFileSync(file, 'work');
-  await copiesOf(peer).keep(task, file);
+  await copiesOf(peer).store(task, file);
 }
 
 async function replicated(from: PeerId, to: readonly PeerId[]): Promise<readonly unknown[]> {
@@ -103,7 +106,7 @@ describe('copies of a checkpoint', () => {
   it('are opened only when they are read, so that the reader gets any error', async () => {
     await keepAt(alpha);
     const given = await copiesOf(alpha).onGet(`${task}/${blob}`);
-    await copiesOf(alpha).forget(task);
+    await copiesOf(alpha).remove(task);
     await new Promise((resolve) => setTimeout(resolve, 20));
     await expect(given?.[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'ENOENT' });
   });

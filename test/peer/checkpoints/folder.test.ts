@@ -41,11 +41,11 @@ checkpointContract('the folder', async () => {
     keep: (of, content) =>
       later(content, () => {
         writeFileSync(join(root, 'made'), content);
-        return kept.keep(of, join(root, 'made'));
+        return kept.save(of, join(root, 'made'));
       }),
     receive: (of, content) => later(content, () => kept.receive(of, idOf(content), chunksOf(content))),
     has: async (of, blob) => (await kept.find(of, blob)) !== null,
-    forget: (of) => kept.forget(of),
+    forget: (of) => kept.remove(of),
     restart: (open) => new CheckpointFolder(root).sweep((name) => open.includes(name as TaskId)),
     remove: async () => rmSync(root, { recursive: true }),
   };
@@ -53,7 +53,7 @@ checkpointContract('the folder', async () => {
 
 describe('the folder of checkpoints', () => {
   it('names checkpoints by their content', async () => {
-    expect(await folder.keep(task, made('work'))).toEqual({ blob: idOf('work'), bytes: 4 });
+    expect(await folder.save(task, made('work'))).toEqual({ blob: idOf('work'), bytes: 4 });
     const path = await folder.find(task, idOf('work'));
     expect(readFileSync(path ?? '', 'utf8')).toBe('work');
     expect(await folder.find(task, idOf('other'))).toBeNull();
@@ -70,7 +70,7 @@ describe('the folder of checkpoints', () => {
     await expect(small.receive(task, idOf('a large one'), chunksOf('a lar', 'ge one'))).rejects.toMatchObject({
       code: 'too-large',
     });
-    await expect(small.keep(task, made('a large one'))).rejects.toMatchObject({ code: 'too-large' });
+    await expect(small.save(task, made('a large one'))).rejects.toMatchObject({ code: 'too-large' });
     const cut = async function* (): AsyncGenerator<Uint8Array> {
       yield Buffer.from('on');
       throw new Error('the stream was reset');
@@ -81,15 +81,15 @@ describe('the folder of checkpoints', () => {
 
   it('removes partial copies, the checkpoints of ended tasks, and those that it is told to forget', async () => {
     const other = 'b'.repeat(64) as TaskId;
-    await folder.keep(task, made('1'));
-    await folder.keep(other, made('2'));
+    await folder.save(task, made('1'));
+    await folder.save(other, made('2'));
     writeFileSync(join(home, 'checkpoints', '.half'), 'x');
     await folder.sweep((name) => name === other);
     expect(all()).toEqual([other, `${other}/${idOf('2')}`]);
-    await folder.keep(other, made('3'));
-    await folder.forget(other, idOf('3'));
+    await folder.save(other, made('3'));
+    await folder.remove(other, idOf('3'));
     expect(all()).toEqual([other, `${other}/${idOf('3')}`]);
-    await folder.forget(other, idOf('2'));
+    await folder.remove(other, idOf('2'));
     expect(all()).toEqual([]);
   });
 });

@@ -43,7 +43,7 @@ describe('the socket', () => {
   it('is accessible only to this user, and is removed with the server', async () => {
     expect(statSync(socket).mode & 0o777).toBe(0o600);
     await server.close();
-    expect(await client.isThere()).toBe(false);
+    expect(await client.isPeerRunning()).toBe(false);
     expect(() => statSync(socket)).toThrow('ENOENT');
     server = await serveControl(service, socket, () => {});
   });
@@ -64,9 +64,9 @@ describe('the socket', () => {
     killed.close();
     renameSync(`${stale}.kept`, stale);
     const replaced = await serveControl(service, stale, () => {});
-    expect(await new ControlClient(stale).isThere()).toBe(true);
+    expect(await new ControlClient(stale).isPeerRunning()).toBe(true);
     await expect(serveControl(service, stale, () => {})).rejects.toMatchObject({ code: 'no-socket' });
-    expect(await new ControlClient(stale).isThere()).toBe(true);
+    expect(await new ControlClient(stale).isPeerRunning()).toBe(true);
     await replaced.close();
 
     writeFileSync(stale, 'a file of somebody');
@@ -216,7 +216,7 @@ describe('events', () => {
 
 it('the control server creates its socket again if somebody removes it', async () => {
   rmSync(socket);
-  expect(await client.isThere()).toBe(false);
-  await waitFor('the socket', () => client.isThere());
+  expect(await client.isPeerRunning()).toBe(false);
+  await waitFor('the socket', () => client.isPeerRunning());
   expect(await client.status()).toMatchObject({ name: 'alpha' });
 });

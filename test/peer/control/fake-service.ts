@@ -14,8 +14,8 @@ import { fateOf, type Round, roundOf } from '../../../src/peer/core/tasks/rounds
 import type { View } from '../../../src/peer/core/view.ts';
 import type { Problem } from '../../../src/peer/problems.ts';
 import type { LogRequest, PeerService } from '../../../src/peer/service.ts';
-import type { Fate, LogPiece } from '../../../src/protocol/agent.ts';
-import { originOf } from '../../../src/protocol/generation.ts';
+import type { LogChunk, RetentionStatus } from '../../../src/protocol/agent.ts';
+import { originGenerationOf } from '../../../src/protocol/generation.ts';
 import { type Draft, signTask } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome, type TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
@@ -61,7 +61,7 @@ export function makeView(
     task,
     state: initialState,
     leader: null,
-    generation: originOf(task),
+    generation: originGenerationOf(task),
     electors: [
       { peer: alpha, name: 'alpha', reachable: true },
       { peer: beta, name: 'beta', reachable: false },
@@ -93,7 +93,7 @@ export class FakeService implements PeerService, View {
   readonly views = new Map<TaskId, TaskView>();
   readonly pruned = new Map<TaskId, Tombstone>();
   readonly listeners = new Set<(event: PeerEvent) => void>();
-  piece: LogPiece | { readonly unavailable: string } = { unavailable: 'no attempt has started' };
+  piece: LogChunk | { readonly unavailable: string } = { unavailable: 'no attempt has started' };
   reply: (command: Command) => Reply | Promise<Reply> = () => ({ type: 'refused', reason: 'no peer answered' });
 
   constructor(...views: readonly TaskView[]) {
@@ -116,7 +116,7 @@ export class FakeService implements PeerService, View {
   /** The PCs that have too many open tasks. */
   full: readonly PeerId[] = [];
 
-  crowded(): readonly PeerId[] {
+  peersAtTaskLimit(): readonly PeerId[] {
     return this.full;
   }
 
@@ -203,16 +203,16 @@ export class FakeService implements PeerService, View {
     return [...known.map(({ task, state }) => roundOf(task, state)), ...pruned];
   }
 
-  fate(id: TaskId): Fate {
+  fate(id: TaskId): RetentionStatus {
     const view = this.task(id);
     return fateOf(view && roundOf(view.task, view.state), []);
   }
 
-  keepsWork(): boolean {
+  needsCheckpoints(): boolean {
     return false;
   }
 
-  takesCopy(): boolean {
+  acceptsCheckpoint(): boolean {
     return false;
   }
 
@@ -226,7 +226,7 @@ export class FakeService implements PeerService, View {
     return () => this.listeners.delete(listener);
   }
 
-  async log(query: LogRequest): Promise<LogPiece | { readonly unavailable: string }> {
+  async log(query: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
     this.queries.push(query);
     return this.piece;
   }

@@ -5,7 +5,7 @@ import { taskJsonSchema } from '../../../src/facts/task-json.ts';
 import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/control/json.ts';
 import { statusJsonSchema } from '../../../src/peer/control/shapes.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
-import { repositoryText } from '../../../src/protocol/record.ts';
+import { formatRepository } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -245,5 +245,5 @@ it.each([
   [{ type: 'git', url: 'ssh://host/r.git' } as const, 'ssh://host/r.git'],
   [{ type: 'path', path: '/r', host: 'h' as HostId } as const, '/r'],
 ])('the repository %j is shown as %s', (repository, text) => {
-  expect(repositoryText(repository)).toBe(text);
+  expect(formatRepository(repository)).toBe(text);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { metricsText } from '../../../src/peer/control/metrics.ts';
+import { formatMetrics } from '../../../src/peer/control/metrics.ts';
 import { assign, initialState } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from './fake-service.ts';
@@ -8,7 +8,7 @@ const service = new FakeService(
   makeView('one', { state: assign(initialState, beta, wallMs(1)) }),
   makeView('two', { stalled: { type: 'unreachable', unreachable: 2, electors: 3 } }),
 );
-const text = metricsText(service, new Date(90_000));
+const text = formatMetrics(service, new Date(90_000));
 const lines = text.trimEnd().split('\n');
 
 it('the metrics include peers, tasks, attempts, cost, uptime and traffic', () => {
@@ -49,5 +49,5 @@ it("the metrics follow Prometheus' format and naming conventions", () => {
 
 it('the metrics escape special characters in the name of a PC', () => {
   const odd = Object.assign(new FakeService(), { name: 'a"b\\c\nd' });
-  expect(metricsText(odd, new Date())).toContain('name="a\\"b\\\\c\\nd"');
+  expect(formatMetrics(odd, new Date())).toContain('name="a\\"b\\\\c\\nd"');
 });

@@ -24,28 +24,28 @@ describe('the log of events', () => {
 
   it('keeps only the last change of each task', () => {
     const log = new EventLog();
-    for (const event of [{ type: 'task', task } as const, up, { type: 'task', task } as const]) log.put(event);
-    expect(log.after(0)).toEqual([
+    for (const event of [{ type: 'task', task } as const, up, { type: 'task', task } as const]) log.append(event);
+    expect(log.eventsAfter(0)).toEqual([
       { number: 2, event: up },
       { number: 3, event: { type: 'task', task } },
     ]);
-    expect(log.after(2)).toHaveLength(1);
-    expect(log.after(3)).toEqual([]);
+    expect(log.eventsAfter(2)).toHaveLength(1);
+    expect(log.eventsAfter(3)).toEqual([]);
   });
 
   it('returns null if events after the requested one were dropped', () => {
     const log = new EventLog();
-    for (let count = 0; count < 1_005; count += 1) log.put(up);
-    expect(log.after(4)).toBeNull();
-    expect(log.after(5)).toHaveLength(1_000);
-    expect(log.after(1_006)).toBeNull();
+    for (let count = 0; count < 1_005; count += 1) log.append(up);
+    expect(log.eventsAfter(4)).toBeNull();
+    expect(log.eventsAfter(5)).toHaveLength(1_000);
+    expect(log.eventsAfter(1_006)).toBeNull();
   });
 
   it('wakes all waiting readers when an event arrives', async () => {
     const log = new EventLog();
-    const changed = Promise.all([log.changed(60_000), log.changed(60_000)]);
-    log.put(up);
+    const changed = Promise.all([log.waitForEvent(60_000), log.waitForEvent(60_000)]);
+    log.append(up);
     await changed;
-    await log.changed(1);
+    await log.waitForEvent(1);
   });
 });

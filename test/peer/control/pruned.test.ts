@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { taskJsonSchema } from '../../../src/facts/task-json.ts';
-import { controlApp } from '../../../src/peer/control/app.ts';
+import { createControlApp } from '../../../src/peer/control/app.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { messages } from '../../protocol/samples.ts';
@@ -14,7 +14,7 @@ const { task } = tombstone;
 function served(): { readonly service: FakeService; ask(path: string, body?: unknown): Promise<Response> } {
   const service = new FakeService();
   service.pruned.set(task, tombstone);
-  const app = controlApp(service, () => {});
+  const app = createControlApp(service, () => {});
   const ask = async (path: string, body?: unknown): Promise<Response> =>
     app.request(
       path,

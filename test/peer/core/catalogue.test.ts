@@ -29,21 +29,21 @@ const taskMadeAt = (ms: number): Task =>
 const first = taskMadeAt(0);
 const second = taskMadeAt(1);
 
-const audience = { forOlderPeers: (state: TaskState) => state };
+const audience = { downgradeForOldPeers: (state: TaskState) => state };
 
 /** A catalogue with both tasks in the given states. */
 function knowing(states: readonly (readonly [TaskId, TaskState])[]): Catalogue {
   const catalogue = new Catalogue({ knowledge: [], registers: [], tombstones: [] }, [first, second], audience);
   states.forEach(([task, state], index) => {
     const version = { ballot: { number: 1, peer: alpha, incarnation: 1 }, seq: index };
-    catalogue.learn({ task, version, state, leader: null, stalled: null, answers: [], story: [] }, step());
+    catalogue.applySummary({ task, version, state, leader: null, stalled: null, answers: [], story: [] }, step());
   });
   return catalogue;
 }
 
 /** `afterMs` counts from the creation of both tasks. */
 const winnerOver = (catalogue: Catalogue, { id }: Task, afterMs = 0): TaskId | null =>
-  catalogue.winnerOver(id, new Step({ monoMs: monoMs(0), wallMs: wallMs(at + afterMs) }), defaultTiming);
+  catalogue.findWinnerOver(id, new Step({ monoMs: monoMs(0), wallMs: wallMs(at + afterMs) }), defaultTiming);
 
 const assigned = assign(initialState, alpha, at);
 const lapsed = endAttempt(assigned, { type: 'lapsed', reason: 'gone' }, at);
@@ -99,7 +99,7 @@ describe('a summary', () => {
     const version = { ballot: { number: 1, peer: alpha, incarnation: 1 }, seq: 0 };
     const story = [{ at, by: alpha, event: 'stalled', detail: 'it was' }];
     const old = { task: first.id, version, state: initialState, leader: null, stalled: [], answers: [], story };
-    expect(catalogue.learn(old, step())).toBe(false);
+    expect(catalogue.applySummary(old, step())).toBe(false);
     expect(catalogue.get(first.id)).toMatchObject({ state: { phase: { name: 'assigned' } }, stalled: null, story });
   });
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import type { Source } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullFacts, WatchKey } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
 import { type AgentScript, type PublishScript, readyToPush, someCommit } from '../../sim/script.ts';
 import { World } from '../../sim/world.ts';
 import { electorsOf, five, submitted, untilPhase } from './support.ts';
@@ -12,7 +12,7 @@ const key = 'acme/tools' as WatchKey;
 const repository = { type: 'github', owner: 'Acme', name: 'Tools' } as const;
 const pullRequest = { number: 12, url: 'https://github.com/acme/tools/pull/12', state: 'open' } as const;
 const { number, url } = pullRequest;
-const source: Source = { type: 'pull', number, url, branch: 'peer/issue-7', why: 'reviews', threads: [1] };
+const source: TaskSource = { type: 'pull', number, url, branch: 'peer/issue-7', why: 'reviews', threads: [1] };
 const day = 24 * 3_600_000;
 
 const checkpointOf = (task: TaskId): Checkpoint => ({
@@ -56,7 +56,7 @@ function followUp(world: World, comment: number): TaskId {
   return submitted(world, world.submit('beta', { key: next, repository, source }));
 }
 
-const tell = (world: World, state: PullFacts['state']): void => {
+const tell = (world: World, state: PullRequestStatus['state']): void => {
   const known = { repository: key, number: 12, state, checks: null, review: null, at: wallMs(1_000) };
   world.command('gamma', { type: 'pulls', pulls: [{ ...known, isStopped: false }] });
 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageOf } from '../../../src/protocol/messages.ts';
-import { initialState, succeed } from '../../../src/protocol/state.ts';
+import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import { initialVersion } from '../../../src/protocol/summary.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { type AgentScript, endlessAgent, readyToPush } from '../../sim/script.ts';
@@ -95,7 +95,7 @@ describe('the electors of a generation', () => {
       electorate: [peerIdOf(next)],
       forced: false,
     };
-    const state = succeed(stateAt(world, witness, task) ?? initialState, generation);
+    const state = enterGeneration(stateAt(world, witness, task) ?? initialState, generation);
     const known = { task, version: initialVersion(generation), state, leader: null, stalled: null };
     const message: MessageOf<'summary'> = { type: 'summary', summary: { ...known, answers: [], story: [] } };
     for (const name of world.names) world.input(name, { type: 'message', from: peerIdOf(witness), message });

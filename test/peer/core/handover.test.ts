@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import { openTask } from '../../../src/protocol/record.ts';
-import { fromBytes } from '../../../src/protocol/values/cbor.ts';
+import { verifyTask } from '../../../src/protocol/record.ts';
+import { decodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { type BlobId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { violations } from '../../sim/oracles.ts';
 import { readyToPush, someCommit } from '../../sim/script.ts';
@@ -43,8 +43,8 @@ describe("a task that begins with a person's work", () => {
     const source = { type: 'prompt-handover' };
     expect(world.sent.find(({ message }) => message.type === 'submit')?.message).toMatchObject({ draft: { source } });
     const signed = world.task('alpha', task)?.task.signed ?? expect.unreachable();
-    expect(fromBytes(signed.bytes)).toMatchObject({ source });
-    expect(openTask(signed, () => true)).toMatchObject({ body: { source: { type: 'prompt', handover } } });
+    expect(decodeCbor(signed.bytes)).toMatchObject({ source });
+    expect(verifyTask(signed, () => true)).toMatchObject({ body: { source: { type: 'prompt', handover } } });
   });
 
   it('waits for an agent that can continue its conversation', () => {

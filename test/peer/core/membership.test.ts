@@ -3,9 +3,9 @@ import { Core } from '../../../src/peer/core/core.ts';
 import { Membership } from '../../../src/peer/core/mesh/membership.ts';
 import type { CoreConfig } from '../../../src/peer/core/step/io.ts';
 import { Step } from '../../../src/peer/core/step/step.ts';
-import { emptyStored } from '../../../src/peer/core/step/stored.ts';
+import { emptyStoredState } from '../../../src/peer/core/step/stored.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
-import { type Hello, helloSchema, protocols } from '../../../src/protocol/mesh/hello.ts';
+import { type Hello, helloSchema, supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type HostId, monoMs, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { goodConditions } from '../../sim/network.ts';
@@ -33,7 +33,7 @@ const config: CoreConfig = {
 const step = (): Step => new Step({ monoMs: monoMs(0), wallMs: wallMs(0) });
 const helloOf = (peer: PeerId, name: string, role: Hello['role']): Hello =>
   helloSchema.parse({
-    protocol: protocols.lowest,
+    protocol: supportedProtocols.lowest,
     role,
     advert: { ...new Membership({ ...config, self: peer, name }, { peers: [] }, monoMs(0)).hello(wallMs(0)).advert },
   });
@@ -48,22 +48,22 @@ it('tells the others why this PC cannot do tasks from GitHub, as it is at that m
 
 it('the only PC of a mesh knows its own name', () => {
   const now = { monoMs: monoMs(0), wallMs: wallMs(0) };
-  expect(new Core(config, emptyStored(), [], now).view(now).names()).toEqual([[alpha, 'alpha']]);
+  expect(new Core(config, emptyStoredState(), [], now).view(now).names()).toEqual([[alpha, 'alpha']]);
 });
 
 describe('another PC', () => {
   it('is still known by its name after it has left, if it is a peer', () => {
     const membership = new Membership(config, { peers: [] }, monoMs(0));
-    membership.up(visitor, helloOf(visitor, 'beta', 'peer'), step());
-    membership.down(visitor, false, step());
+    membership.onPeerUp(visitor, helloOf(visitor, 'beta', 'peer'), step());
+    membership.onPeerDown(visitor, false, step());
     expect(membership.knownPeers.names()).toEqual([[visitor, 'beta']]);
   });
 
   it('is forgotten when it leaves, if it is only a client', () => {
     const membership = new Membership(config, { peers: [] }, monoMs(0));
-    membership.up(visitor, helloOf(visitor, 'somebody', 'client'), step());
-    membership.leaving(visitor);
-    membership.down(visitor, false, step());
+    membership.onPeerUp(visitor, helloOf(visitor, 'somebody', 'client'), step());
+    membership.markLeaving(visitor);
+    membership.onPeerDown(visitor, false, step());
     expect(membership.knownPeers.names()).toEqual([]);
     expect(membership.isLeaving(visitor)).toBe(false);
   });
@@ -75,7 +75,7 @@ it('the versions of a mesh are those of everybody who was there in the last 30 d
   const met = new Step({ monoMs: monoMs(0), wallMs: at(100) });
   const { advert, ...hello } = helloOf(visitor, 'beta', 'peer');
   const membership = new Membership(config, { peers: [] }, monoMs(0));
-  membership.up(visitor, { ...hello, advert: { ...advert, version: '0.0.9', addresses: ['/memory/1'] } }, met);
+  membership.onPeerUp(visitor, { ...hello, advert: { ...advert, version: '0.0.9', addresses: ['/memory/1'] } }, met);
   const peers = met.effects.flatMap((one) =>
     one.type === 'persist' && one.record.kind === 'peer' ? [one.record] : [],
   );
@@ -91,31 +91,31 @@ describe('a lost peer', () => {
   const at = (ms: number) => ({ monoMs: monoMs(ms), wallMs: wallMs(ms + 1_000_000) });
   const lostAfter = (end: (membership: Membership) => void) => {
     const membership = new Membership(config, { peers: [] }, monoMs(0));
-    membership.up(visitor, helloOf(visitor, 'beta', 'peer'), step());
+    membership.onPeerUp(visitor, helloOf(visitor, 'beta', 'peer'), step());
     end(membership);
-    membership.down(visitor, false, new Step(at(5_000)));
+    membership.onPeerDown(visitor, false, new Step(at(5_000)));
     return membership;
   };
 
   it('is shown for a while, or until it returns', () => {
     const membership = lostAfter(() => {});
-    expect(membership.lost(at(60_000))).toEqual([{ peer: visitor, name: 'beta', lostAt: wallMs(1_005_000) }]);
+    expect(membership.lostPeers(at(60_000))).toEqual([{ peer: visitor, name: 'beta', lostAt: wallMs(1_005_000) }]);
     membership.prune(new Step(at(defaultTiming.showLostMs)));
-    expect(membership.lost(at(defaultTiming.showLostMs))).toHaveLength(1);
+    expect(membership.lostPeers(at(defaultTiming.showLostMs))).toHaveLength(1);
     membership.prune(new Step(at(defaultTiming.showLostMs + 5_000)));
-    expect(membership.lost(at(defaultTiming.showLostMs + 5_000))).toEqual([]);
+    expect(membership.lostPeers(at(defaultTiming.showLostMs + 5_000))).toEqual([]);
 
     const another = lostAfter(() => {});
-    another.up(visitor, helloOf(visitor, 'beta', 'peer'), step());
-    expect(another.lost(at(6_000))).toEqual([]);
+    another.onPeerUp(visitor, helloOf(visitor, 'beta', 'peer'), step());
+    expect(another.lostPeers(at(6_000))).toEqual([]);
   });
 
   it('is not shown if it said goodbye or was only a client', () => {
-    expect(lostAfter((membership) => membership.leaving(visitor)).lost(at(6_000))).toEqual([]);
+    expect(lostAfter((membership) => membership.markLeaving(visitor)).lostPeers(at(6_000))).toEqual([]);
     const membership = new Membership(config, { peers: [] }, monoMs(0));
-    membership.up(visitor, helloOf(visitor, 'somebody', 'client'), step());
-    membership.down(visitor, false, step());
-    expect(membership.lost(at(6_000))).toEqual([]);
+    membership.onPeerUp(visitor, helloOf(visitor, 'somebody', 'client'), step());
+    membership.onPeerDown(visitor, false, step());
+    expect(membership.lostPeers(at(6_000))).toEqual([]);
   });
 });
 
@@ -128,8 +128,8 @@ describe('if more peers have joined than the limit', () => {
     for (let index = 1; index <= 1_200; index += 1) {
       const peer = heardOf(index);
       const hello = helloOf(peer, `pc ${index}`, 'peer');
-      membership.up(peer, { ...hello, advert: { ...hello.advert, addresses: ['/memory/1'] } }, all);
-      membership.down(peer, false, all);
+      membership.onPeerUp(peer, { ...hello, advert: { ...hello.advert, addresses: ['/memory/1'] } }, all);
+      membership.onPeerDown(peer, false, all);
     }
     expect(membership.knownPeers.names()).toHaveLength(1_000);
     expect([1, 200, 201, 1_200].map((index) => membership.nameOf(heardOf(index)).startsWith('pc'))).toEqual([
@@ -181,7 +181,7 @@ describe('PCs with the same name', () => {
     for (let round = 0; round < starts.length; round += 1) {
       for (const one of all) {
         for (const other of all)
-          if (other !== one) one.membership.up(other.self, other.membership.hello(wallMs(0)), step());
+          if (other !== one) one.membership.onPeerUp(other.self, other.membership.hello(wallMs(0)), step());
       }
     }
     return all;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { type HostId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import type { PullFacts, WatchKey } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
 import { type PublishScript, someCommit } from '../../sim/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, names, submitted, untilPhase } from './support.ts';
 
-const facts = (number: number, changes: Partial<PullFacts> = {}): PullFacts => ({
+const facts = (number: number, changes: Partial<PullRequestStatus> = {}): PullRequestStatus => ({
   ...{ repository: 'acme/tools' as WatchKey, number, state: 'open', checks: null, review: null, at: wallMs(1_000) },
   isStopped: false,
   ...changes,
@@ -25,7 +25,7 @@ describe('the state of a pull request', () => {
     const repository = { type: 'github', owner: 'Acme', name: 'tools' } as const;
     const task = submitted(world, world.submit('alpha', { repository }));
     untilPhase(world, task, 'done');
-    const tell = (pull: PullFacts): void => void world.command('beta', { type: 'pulls', pulls: [pull] });
+    const tell = (pull: PullRequestStatus): void => void world.command('beta', { type: 'pulls', pulls: [pull] });
     tell(facts(12, { checks: 'passed', at: wallMs(3_000) }));
     tell(facts(12, { state: 'closed', at: wallMs(2_000) }));
     world.runFor(200);
@@ -86,7 +86,7 @@ describe('the state of a pull request', () => {
       world.submit('alpha', { repository: { type: 'github', owner: 'acme', name: 'tools' } }),
     );
     untilPhase(world, task, 'done');
-    const told = (changes: Partial<PullFacts>) => {
+    const told = (changes: Partial<PullRequestStatus>) => {
       world.command('beta', { type: 'pulls', pulls: [facts(12, changes)] });
       world.runFor(200);
       return world.task('alpha', task)?.resolution;
@@ -105,6 +105,6 @@ describe('the state of a pull request', () => {
     for (let number = 1; number <= Limits.pulls + 50; number += 1) {
       world.command('alpha', { type: 'pulls', pulls: [facts(number)] });
     }
-    expect(world.held('alpha')['Pulls.#known']).toBe(Limits.pulls);
+    expect(world.held('alpha')['Pulls.#byId']).toBe(Limits.pulls);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { originId } from '../../../src/protocol/generation.ts';
-import { initialState, succeed } from '../../../src/protocol/state.ts';
+import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Outgoing } from '../../sim/records.ts';
 import { endlessAgent } from '../../sim/script.ts';
@@ -86,7 +86,7 @@ describe('M3, an elector of a later generation', () => {
 
   it('votes based on the installed value, which survives a crash', () => {
     const { world, task, ask } = mesh();
-    const state = succeed(initialState, next);
+    const state = enterGeneration(initialState, next);
     expect(ask({ type: 'install', task, state })).toContainEqual({ type: 'installed', task, generation: id });
     world.kill('alpha');
     const register = world.stored('alpha').registers.find((one) => one.register.initial !== null)?.register;
@@ -99,7 +99,7 @@ describe('M3, an elector of a later generation', () => {
 
   it('installs nothing if it has no seat in that generation', () => {
     const { world, task, ask } = mesh();
-    const state = succeed(initialState, { ...next, electorate: [peerIdOf('beta')] });
+    const state = enterGeneration(initialState, { ...next, electorate: [peerIdOf('beta')] });
     expect(ask({ type: 'install', task, state })).toEqual([]);
     expect(world.stored('alpha').registers.every(({ register }) => register.initial === null)).toBe(true);
   });

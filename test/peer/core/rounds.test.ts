@@ -1,16 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { fateOf, type Round, roundsOf } from '../../../src/peer/core/tasks/rounds.ts';
-import type { End } from '../../../src/protocol/state.ts';
+import { fateOf, findRoundLinks, type Round } from '../../../src/peer/core/tasks/rounds.ts';
+import type { TerminalPhase } from '../../../src/protocol/state.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { readyToPush } from '../../sim/script.ts';
 import { World } from '../../sim/world.ts';
 import { submitted, untilPhase } from './support.ts';
 
-const failed: End = { name: 'failed', reason: 'no way' };
-const done: End = { name: 'done', result: { branch: 'b', commit: 'a'.repeat(40) as CommitId, pullRequest: null } };
-const duplicate: End = { name: 'cancelled', reason: 'duplicate', duplicateOf: 'f'.repeat(64) as TaskId };
-const round = (number: number, end: End | null): Round => ({
+const failed: TerminalPhase = { name: 'failed', reason: 'no way' };
+const done: TerminalPhase = {
+  name: 'done',
+  result: { branch: 'b', commit: 'a'.repeat(40) as CommitId, pullRequest: null },
+};
+const duplicate: TerminalPhase = { name: 'cancelled', reason: 'duplicate', duplicateOf: 'f'.repeat(64) as TaskId };
+const round = (number: number, end: TerminalPhase | null): Round => ({
   task: `round ${number} ${end?.name ?? 'open'}` as TaskId,
   round: number,
   end,
@@ -22,13 +25,13 @@ describe('a task that was retried', () => {
   const all = [third, round(3, duplicate), first, second];
 
   it('names the previous round and the latest one', () => {
-    expect(roundsOf(1, all)).toEqual({ retryOf: null, retriedAs: third.task });
-    expect(roundsOf(2, all)).toEqual({ retryOf: first.task, retriedAs: third.task });
-    expect(roundsOf(3, all)).toEqual({ retryOf: second.task, retriedAs: null });
+    expect(findRoundLinks(1, all)).toEqual({ retryOf: null, retriedAs: third.task });
+    expect(findRoundLinks(2, all)).toEqual({ retryOf: first.task, retriedAs: third.task });
+    expect(findRoundLinks(3, all)).toEqual({ retryOf: second.task, retriedAs: null });
   });
 
   it('does not name rounds that are no longer known', () => {
-    expect(roundsOf(3, [third])).toEqual({ retryOf: null, retriedAs: null });
+    expect(findRoundLinks(3, [third])).toEqual({ retryOf: null, retriedAs: null });
   });
 });
 
@@ -73,7 +76,7 @@ describe('the known rounds of a key', () => {
     ]);
     expect(world.fate('alpha', first)).toBe('settled');
     world.until('pruned too', () => world.task('alpha', second) === null, 120_000);
-    expect(roundsOf(1, world.rounds('alpha', key))).toEqual({ retryOf: null, retriedAs: second });
+    expect(findRoundLinks(1, world.rounds('alpha', key))).toEqual({ retryOf: null, retriedAs: second });
     expect(world.fate('alpha', first)).toBe('settled');
   });
 });

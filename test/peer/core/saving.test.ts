@@ -23,9 +23,9 @@ describe('the checkpoints of an attempt', () => {
   it('count once a majority of the electors has them, before the last copy is made', () => {
     const saving = new CheckpointReplicator();
     expect(saving.offer(one, electorate)).toEqual({ checkpoint: one, electorate });
-    expect(saving.onCopies(one.blob, [a], false, electorate)).toBeNull();
+    expect(saving.onProgress(one.blob, [a], false, electorate)).toBeNull();
     expect([saving.saved, saving.isBusy]).toEqual([null, true]);
-    saving.onCopies(one.blob, [a, b], false, electorate);
+    saving.onProgress(one.blob, [a, b], false, electorate);
     expect([saving.saved, saving.isBusy]).toEqual([one, false]);
   });
 
@@ -33,16 +33,16 @@ describe('the checkpoints of an attempt', () => {
     const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
     expect([saving.offer(two, electorate), saving.offer(three, electorate)]).toEqual([null, null]);
-    expect(saving.onCopies(one.blob, [a, b], false, electorate)).toEqual({ checkpoint: three, electorate });
+    expect(saving.onProgress(one.blob, [a, b], false, electorate)).toEqual({ checkpoint: three, electorate });
     expect(saving.saved).toBe(one);
   });
 
   it('that only a minority has are dropped, and the last saved one stays valid', () => {
     const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
-    saving.onCopies(one.blob, [a, b], true, electorate);
+    saving.onProgress(one.blob, [a, b], true, electorate);
     saving.offer(two, electorate);
-    expect(saving.onCopies(two.blob, [c], true, electorate)).toBeNull();
+    expect(saving.onProgress(two.blob, [c], true, electorate)).toBeNull();
     expect([saving.saved, saving.isBusy]).toEqual([one, false]);
   });
 
@@ -50,16 +50,16 @@ describe('the checkpoints of an attempt', () => {
     const saving = new CheckpointReplicator();
     saving.offer(one, electorate);
     const moved = [b, c, d];
-    expect(saving.onCopies(one.blob, [a, b], true, moved)).toEqual({ checkpoint: one, electorate: moved });
-    saving.onCopies(one.blob, [b, d], false, moved);
+    expect(saving.onProgress(one.blob, [a, b], true, moved)).toEqual({ checkpoint: one, electorate: moved });
+    saving.onProgress(one.blob, [b, d], false, moved);
     expect(saving.saved).toBe(one);
   });
 
   it('are not affected by answers about another checkpoint', () => {
     const saving = new CheckpointReplicator();
-    expect(saving.onCopies(one.blob, electorate, true, electorate)).toBeNull();
+    expect(saving.onProgress(one.blob, electorate, true, electorate)).toBeNull();
     saving.offer(two, electorate);
-    saving.onCopies(one.blob, electorate, true, electorate);
+    saving.onProgress(one.blob, electorate, true, electorate);
     expect([saving.saved, saving.isBusy]).toEqual([null, true]);
   });
 });

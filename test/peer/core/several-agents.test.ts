@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
-import { toBytes } from '../../../src/protocol/values/cbor.ts';
+import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { violations } from '../../sim/oracles.ts';
@@ -117,6 +117,6 @@ describe('a PC with two agents', () => {
   it('keeps its advert readable for released programs, which accept few unknown bytes', () => {
     const names = ['claude-code', 'anthropic', 'command', 'codex'];
     const all = names.map((name) => ({ name, until: 1_800_000_000_000 }));
-    expect(toBytes({ agents: all }).length).toBeLessThan(Limits.unknownFields * 0.6);
+    expect(encodeCbor({ agents: all }).length).toBeLessThan(Limits.unknownFields * 0.6);
   });
 });

@@ -262,7 +262,7 @@ describe('a PC that comes back after a long time', () => {
     world.until('it stops', () => world.running(worker).length === 0, 2_000);
     expect(world.phase(worker, task)).toBe('cancelled');
     expect(world.held(worker)).toMatchObject({
-      ...{ 'Worker.#runs': 0, 'Worker.#taken': 0, 'Leaders.#candidacies': 0 },
+      ...{ 'Worker.#runs': 0, 'Worker.#lastAcceptedAttempt': 0, 'Leaders.#candidacies': 0 },
       ...{ 'Seats.#seats': 0, 'Registers.#registers': 0 },
     });
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { greatestNumber, Limits } from '../../../src/protocol/values/limits.ts';
+import { Limits, maxAcceptedNumber } from '../../../src/protocol/values/limits.ts';
 import { pollIdOf, type Watch, type WatchEntry, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { goodConditions } from '../../sim/network.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
@@ -100,7 +100,7 @@ describe('a watched repository', () => {
 
   it('can still be edited after a hostile member has used the highest edit number', () => {
     const world = running();
-    const count = greatestNumber(world.wallMs('alpha'));
+    const count = maxAcceptedNumber(world.wallMs('alpha'));
     const entry: WatchEntry = { key, edit: { count, by: peerIdOf('zeta') }, watch: watchOf('Tools', 'hostile') };
     for (const name of names)
       world.input(name, { type: 'gossip', from: peerIdOf('zeta'), gossip: { type: 'watch', entry } });

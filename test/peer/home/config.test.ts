@@ -146,11 +146,11 @@ describe('config.json', () => {
       '  "maxFixes": 2,',
       '}',
     ].join('\n');
-    const { mistakes } = await load(text).then(
+    const { problems } = await load(text).then(
       () => Promise.reject(new Error('it was read')),
       (error: HomeError) => error,
     );
-    expect(mistakes.map((one) => one.replace(temporary.home.config, ''))).toEqual([
+    expect(problems.map((one) => one.replace(temporary.home.config, ''))).toEqual([
       expect.stringMatching(
         /^:2: "nme" is not a known setting \(did you mean "name"\?\); correct it, or remove the line$/,
       ),

@@ -1,7 +1,7 @@
 import { chmod, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createAtomically, readIfThere, readSecret, writeAtomically } from '../../../src/peer/home/files.ts';
+import { createAtomically, readIfExists, readSecret, writeAtomically } from '../../../src/peer/home/files.ts';
 import { modeOf, useTemporaryHome } from './temporary.ts';
 
 describe('files of the home', () => {
@@ -33,10 +33,10 @@ describe('files of the home', () => {
   });
 
   test('reading a missing file returns null, and reading a folder is an error with its path', async () => {
-    expect(await readIfThere(path())).toBeNull();
+    expect(await readIfExists(path())).toBeNull();
     expect(await readSecret(path())).toBeNull();
     await mkdir(path());
-    await expect(readIfThere(path())).rejects.toMatchObject({ code: 'not-readable', subject: path() });
+    await expect(readIfExists(path())).rejects.toMatchObject({ code: 'not-readable', subject: path() });
     await rm(path(), { recursive: true });
   });
 

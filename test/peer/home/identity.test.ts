@@ -2,7 +2,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { describe, expect, test } from 'vitest';
-import { createVerify, loadIdentity, temporaryIdentity } from '../../../src/peer/home/identity.ts';
+import { createTemporaryIdentity, createVerify, loadIdentity } from '../../../src/peer/home/identity.ts';
 import { type PeerId, peerIdSchema } from '../../../src/protocol/values/ids.ts';
 import { modeOf, useTemporaryHome } from './temporary.ts';
 
@@ -35,7 +35,7 @@ describe('identity', () => {
   });
 
   test('of a client is different each time', async () => {
-    expect((await temporaryIdentity()).peer).not.toBe((await temporaryIdentity()).peer);
+    expect((await createTemporaryIdentity()).peer).not.toBe((await createTemporaryIdentity()).peer);
   });
 
   test('is made private if others can read its file', async () => {
@@ -71,7 +71,7 @@ describe('signatures', () => {
   const verify = createVerify();
 
   test('are compatible with those of libp2p', async () => {
-    const { peer, privateKey, sign } = await temporaryIdentity();
+    const { peer, privateKey, sign } = await createTemporaryIdentity();
     const signature = sign(bytes);
     expect(await privateKey.publicKey.verify(bytes, signature)).toBe(true);
     expect(verify(peer, bytes, await privateKey.sign(bytes))).toBe(true);
@@ -79,7 +79,7 @@ describe('signatures', () => {
   });
 
   test('are valid only for the peer and the text that they were made for', async () => {
-    const [mine, other] = [await temporaryIdentity(), await temporaryIdentity()];
+    const [mine, other] = [await createTemporaryIdentity(), await createTemporaryIdentity()];
     const signature = mine.sign(bytes);
     const flip = (data: Uint8Array): Uint8Array => data.map((byte, at) => (at === 0 ? byte ^ 1 : byte));
     expect(verify(mine.peer, bytes, signature)).toBe(true);
@@ -91,7 +91,7 @@ describe('signatures', () => {
   });
 
   test('are rejected for a malformed peer id or one of another type, even the second time', async () => {
-    const { peer, sign } = await temporaryIdentity();
+    const { peer, sign } = await createTemporaryIdentity();
     const secp = peerIdFromPrivateKey(await generateKeyPair('secp256k1')).toString();
     const asCid = peerIdFromString(peer).toCID().toString();
     for (const id of ['', 'nonsense', '12D3KooW', peer.slice(0, -1), secp, asCid]) {
@@ -101,7 +101,7 @@ describe('signatures', () => {
 
   test('are still verified after more peers than the cache holds', async () => {
     const small = createVerify();
-    const { peer, sign } = await temporaryIdentity();
+    const { peer, sign } = await createTemporaryIdentity();
     expect(small(peer, bytes, sign(bytes))).toBe(true);
     for (let id = 0; id < 1_100; id++) small(`nobody${id}` as PeerId, bytes, sign(bytes));
     expect(small(peer, bytes, sign(bytes))).toBe(true);

@@ -1,10 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { inviteCode, type MeshCredentials, meshIn, readJoinCode } from '../../../src/peer/home/join-code.ts';
+import {
+  decodeJoinCode,
+  encodeKeyJoinCode,
+  type MeshCredentials,
+  parseKeyPayload,
+} from '../../../src/peer/home/join-code.ts';
 
 const mesh: MeshCredentials = { name: 'home', key: randomBytes(32), addresses: ['/ip4/192.168.1.20/tcp/4001'] };
-const parseJoinCode = (text: string): MeshCredentials => meshIn(readJoinCode(text).payload);
+const parseJoinCode = (text: string): MeshCredentials => parseKeyPayload(decodeJoinCode(text).payload);
 const hex = (key: Uint8Array): string => Buffer.from(key).toString('hex');
 const same = (a: MeshCredentials, b: MeshCredentials): void => {
   expect({ ...a, key: hex(a.key) }).toEqual({ ...b, key: hex(b.key) });
@@ -19,26 +24,26 @@ describe('join codes', () => {
       key: fc.uint8Array({ minLength: 32, maxLength: 32 }),
       addresses: fc.array(fc.string({ minLength: 1, maxLength: 100 }), { maxLength: 16 }),
     });
-    fc.assert(fc.property(meshes, (any) => same(parseJoinCode(inviteCode(any)), any)));
+    fc.assert(fc.property(meshes, (any) => same(parseJoinCode(encodeKeyJoinCode(any)), any)));
   });
 
   test('fit on a line and need no quoting in a shell', () => {
-    expect(inviteCode(mesh, [])).toMatch(/^im1-[\w-]{40,80}$/);
+    expect(encodeKeyJoinCode(mesh, [])).toMatch(/^im1-[\w-]{40,80}$/);
   });
 
   test('contain the given addresses instead of the stored ones, as many as a reader accepts', () => {
     const many = Array.from({ length: 40 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`);
-    expect(parseJoinCode(inviteCode(mesh, many)).addresses).toEqual(many.slice(0, 16));
-    expect(parseJoinCode(inviteCode(mesh, [])).addresses).toEqual([]);
+    expect(parseJoinCode(encodeKeyJoinCode(mesh, many)).addresses).toEqual(many.slice(0, 16));
+    expect(parseJoinCode(encodeKeyJoinCode(mesh, [])).addresses).toEqual([]);
   });
 
   test('survive line breaks and surrounding blanks', () => {
-    const code = inviteCode(mesh);
+    const code = encodeKeyJoinCode(mesh);
     same(parseJoinCode(`  ${code.slice(0, 20)}\n ${code.slice(20, 50)}\r\n${code.slice(50)}\t\n`), mesh);
   });
 
   test('reveal any single wrong, missing, doubled or swapped character', () => {
-    const code = inviteCode(mesh);
+    const code = encodeKeyJoinCode(mesh);
     for (let at = 'im1-'.length; at < code.length - 1; at++) {
       const [here, next] = [code.charAt(at), code.charAt(at + 1)];
       const wrong = here === 'A' ? 'B' : 'A';
@@ -58,11 +63,11 @@ describe('join codes', () => {
       expect(() => parseJoinCode(text)).toThrow(refused(/begins with im2- or im1-: run `peer invite`/));
     }
     expect(() => parseJoinCode('im1-')).toThrow(refused(/mistyped/));
-    expect(() => parseJoinCode(`${inviteCode(mesh)}.`)).toThrow(refused(/mistyped/));
+    expect(() => parseJoinCode(`${encodeKeyJoinCode(mesh)}.`)).toThrow(refused(/mistyped/));
   });
 
   test('do not appear in error messages', () => {
-    const code = inviteCode(mesh);
+    const code = encodeKeyJoinCode(mesh);
     expect(() => parseJoinCode(code.slice(0, -1))).toThrow(
       expect.not.objectContaining({ message: expect.stringContaining(code.slice(4, 20)) }),
     );

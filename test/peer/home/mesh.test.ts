@@ -2,9 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Home, openHome } from '../../../src/peer/home/home.ts';
-import { temporaryIdentity } from '../../../src/peer/home/identity.ts';
-import { inviteCode, meshIn, readJoinCode } from '../../../src/peer/home/join-code.ts';
-import { initMesh, keepMesh, keysOf, loadMesh, meshId, withMembers } from '../../../src/peer/home/mesh.ts';
+import { createTemporaryIdentity } from '../../../src/peer/home/identity.ts';
+import { decodeJoinCode, encodeKeyJoinCode, parseKeyPayload } from '../../../src/peer/home/join-code.ts';
+import { allKeysOf, initMesh, loadMesh, meshId, saveMesh, withMembers } from '../../../src/peer/home/mesh.ts';
 import { join as joinWith } from '../../../src/peer/join.ts';
 import { signKey, signMember } from '../../../src/protocol/mesh/member.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -50,7 +50,7 @@ describe('the mesh of a home', () => {
   test('join adds a PC to the mesh of the code', async () => {
     const mesh = await initMesh(temporary.home, { name: 'cellar' });
     const other = await otherHome();
-    const { already } = await joinByCode(other, inviteCode(mesh, ['/ip4/10.0.0.7/tcp/1']));
+    const { already } = await joinByCode(other, encodeKeyJoinCode(mesh, ['/ip4/10.0.0.7/tcp/1']));
     expect(already).toBe(false);
     const loaded = await loadMesh(other, {});
     expect(loaded).toMatchObject({ name: 'cellar', addresses: ['/ip4/10.0.0.7/tcp/1'] });
@@ -61,7 +61,7 @@ describe('the mesh of a home', () => {
   test('joining the same mesh again only adds addresses, the new ones first', async () => {
     const mesh = await initMesh(temporary.home, { name: 'cellar' });
     for (const address of ['/a', '/b', '/a']) {
-      expect(await joinByCode(temporary.home, inviteCode(mesh, [address]))).toMatchObject({ already: true });
+      expect(await joinByCode(temporary.home, encodeKeyJoinCode(mesh, [address]))).toMatchObject({ already: true });
     }
     const loaded = await loadMesh(temporary.home, {});
     expect(loaded).toMatchObject({ name: 'cellar', addresses: ['/a', '/b'] });
@@ -75,13 +75,13 @@ describe('the mesh of a home', () => {
     const message = expect.stringMatching(
       /another mesh, cellar: to join the one of this code,[^\n]*mesh\.json away first$/,
     );
-    const joining = joinByCode(temporary.home, inviteCode(other));
+    const joining = joinByCode(temporary.home, encodeKeyJoinCode(other));
     await expect(joining).rejects.toMatchObject({ code: 'other-mesh', message });
     expect(await readFile(temporary.home.mesh, 'utf8')).toBe(before);
   });
 
   test('join rejects a mistyped code', async () => {
-    const code = inviteCode(await initMesh(await otherHome()));
+    const code = encodeKeyJoinCode(await initMesh(await otherHome()));
     await expect(joinByCode(temporary.home, code.slice(0, -2))).rejects.toMatchObject({ code: 'bad-join-code' });
     expect(await loadMesh(temporary.home, {})).toBeNull();
   });
@@ -125,12 +125,12 @@ describe('PEER_MESH_KEY', () => {
 
   /** Starts with this key, removes a PC, and changes the key so many times. Returns the removal. */
   async function removeUnder(given: string, changes: number) {
-    const [{ peer: by, sign }, { peer }] = [await temporaryIdentity(), await temporaryIdentity()];
+    const [{ peer: by, sign }, { peer }] = [await createTemporaryIdentity(), await createTemporaryIdentity()];
     const { signed } = signMember({ peer, name: 'lost', isMember: false, edit: { count: 1, by }, at: wallMs(1) }, sign);
     let mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: given });
     for (let count = 1; mesh !== null && count <= changes; count += 1)
       mesh = withMembers(mesh, signKey(Buffer.alloc(32, count), { count, by }, sign), [signed]);
-    if (mesh !== null) await keepMesh(temporary.home, mesh);
+    if (mesh !== null) await saveMesh(temporary.home, mesh);
     return hex(signed.bytes);
   }
 
@@ -138,7 +138,7 @@ describe('PEER_MESH_KEY', () => {
     await removeUnder(key, 30);
     const mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: key });
     expect(mesh?.change?.edit.count).toBe(30);
-    expect(mesh && hex(keysOf(mesh).at(-1))).toBe(key);
+    expect(mesh && hex(allKeysOf(mesh).at(-1))).toBe(key);
   });
 
   test('undoes no removal, whatever key it names at the next start', async () => {
@@ -169,7 +169,9 @@ describe('meshId', () => {
   test('is short and unique for each key, and does not reveal the key', () => {
     const key = Buffer.alloc(32, 1);
     expect(meshId(key)).toMatch(/^[0-9a-f]{16}$/);
-    expect(meshId(key)).toBe(meshId(meshIn(readJoinCode(inviteCode({ name: 'x', key, addresses: [] })).payload).key));
+    expect(meshId(key)).toBe(
+      meshId(parseKeyPayload(decodeJoinCode(encodeKeyJoinCode({ name: 'x', key, addresses: [] })).payload).key),
+    );
     expect(meshId(key)).not.toBe(meshId(Buffer.alloc(32, 2)));
     expect(key.toString('hex')).not.toContain(meshId(key));
   });

@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os, { hostname } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultName, keepName, keepNewName, keptName } from '../../../src/peer/home/name.ts';
+import { defaultName, readSavedName, saveName, saveNameAfterClash } from '../../../src/peer/home/name.ts';
 import { nameSchema } from '../../../src/protocol/values/schemas.ts';
 import { useTemporaryHome } from './temporary.ts';
 
@@ -23,18 +23,18 @@ test('a peer is named after its PC', () => {
 
 test('a peer that was called `ubuntu-2` beside another `ubuntu` follows when a person renames its PC', async () => {
   callThisPc('ubuntu');
-  await keepNewName(temporary.home, 'ubuntu-2');
-  expect(await keptName(temporary.home)).toBe('ubuntu-2');
+  await saveNameAfterClash(temporary.home, 'ubuntu-2');
+  expect(await readSavedName(temporary.home)).toBe('ubuntu-2');
   callThisPc('office.lan');
-  expect(await keptName(temporary.home)).toBe(null);
+  expect(await readSavedName(temporary.home)).toBe(null);
 });
 
 test('a name that a person has given stays when the PC is renamed, even if another PC has it too', async () => {
   callThisPc('ubuntu');
-  await keepName(temporary.home, 'desk');
+  await saveName(temporary.home, 'desk');
   callThisPc('office');
-  expect(await keptName(temporary.home)).toBe('desk');
-  await keepNewName(temporary.home, 'desk-2');
+  expect(await readSavedName(temporary.home)).toBe('desk');
+  await saveNameAfterClash(temporary.home, 'desk-2');
   callThisPc('attic');
-  expect(await keptName(temporary.home)).toBe('desk-2');
+  expect(await readSavedName(temporary.home)).toBe('desk-2');
 });

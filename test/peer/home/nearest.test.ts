@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nearest } from '../../../src/peer/home/nearest.ts';
+import { findClosestWord } from '../../../src/peer/home/nearest.ts';
 
 test.each([
   ['nme', ['mdns', 'name'], 'name'],
@@ -11,5 +11,5 @@ test.each([
   ['', ['init'], null],
   ['z'.repeat(1_000_000), ['init'], null],
 ])('the suggestion for "%.20s" among %j is: %s', (word, words, meant) => {
-  expect(nearest(word, words)).toBe(meant);
+  expect(findClosestWord(word, words)).toBe(meant);
 });

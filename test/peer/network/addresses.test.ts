@@ -1,8 +1,8 @@
 import { Socket } from 'node:dgram';
 import os, { type NetworkInterfaceInfo } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
-import { inOrder, ownNetworks } from '../../../src/peer/network/dialing/order.ts';
-import { firstOf } from '../../../src/peer/network/dialing/race.ts';
+import { createSubnetMatcher, sortForDialing } from '../../../src/peer/network/dialing/order.ts';
+import { raceDials } from '../../../src/peer/network/dialing/race.ts';
 import type { DialOptions } from '../../../src/peer/network/dialing/transports.ts';
 import { LanSocket, lanInterfaces } from '../../../src/peer/network/discovery/multicast.ts';
 
@@ -16,13 +16,13 @@ const entry = (cidr: string): NetworkInterfaceInfo =>
 const lo = [entry('127.0.0.1/8'), entry('::1/128')];
 
 describe('the addresses of another peer', () => {
-  const isNear = ownNetworks({
+  const isNear = createSubnetMatcher({
     lo,
     docker0: [entry('172.17.0.1/16')],
     eth0: [entry('10.0.0.5/24'), entry('fd00::5/64')],
   });
   const own = ['/ip4/127.0.0.1/tcp/4001', '/ip4/172.17.0.1/tcp/4001', '/ip4/10.0.0.5/tcp/4001'];
-  const order = (...addresses: readonly string[]): readonly string[] => inOrder(addresses, own, isNear);
+  const order = (...addresses: readonly string[]): readonly string[] => sortForDialing(addresses, own, isNear);
 
   it("are tried in this PC's own networks first, then in the given order", () => {
     const far = ['/ip4/192.168.56.1/tcp/4001', '/ip6/2001:db8::1/tcp/4001', '/dns4/desk/tcp/4001'];
@@ -75,7 +75,7 @@ describe('trying several addresses at once', () => {
       if (target === 'right') return target;
       return never(signal).finally(() => ended.push(target));
     };
-    expect(await firstOf(['a', 'b', 'right', 'c'], attempt, () => {})).toBe('right');
+    expect(await raceDials(['a', 'b', 'right', 'c'], attempt, () => {})).toBe('right');
     expect(ended).toEqual(['a', 'b']);
   });
 
@@ -86,7 +86,7 @@ describe('trying several addresses at once', () => {
       if (target === 'busy') accepted?.();
       return never(signal).finally(() => ended.push(target));
     };
-    const lost = firstOf(['off', 'busy'], attempt, () => {}).catch(() => 'lost');
+    const lost = raceDials(['off', 'busy'], attempt, () => {}).catch(() => 'lost');
     await vi.advanceTimersByTimeAsync(9_000);
     expect(ended).toEqual(['off']);
     await vi.advanceTimersByTimeAsync(2_000);
@@ -96,8 +96,8 @@ describe('trying several addresses at once', () => {
 
   it('fails once all have failed, with every reason', async () => {
     const attempt = (target: string): Promise<never> => Promise.reject(new Error(target));
-    const lost = firstOf(['a', 'b'], attempt, () => {});
+    const lost = raceDials(['a', 'b'], attempt, () => {});
     await expect(lost).rejects.toMatchObject({ errors: [{ message: 'a' }, { message: 'b' }] });
-    await expect(firstOf([], attempt, () => {})).rejects.toThrow(AggregateError);
+    await expect(raceDials([], attempt, () => {})).rejects.toThrow(AggregateError);
   });
 });

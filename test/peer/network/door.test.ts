@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { afterEach, expect, it } from 'vitest';
-import { type Admission, openToAll } from '../../../src/peer/network/door/admission.ts';
-import { knock, type Visitor } from '../../../src/peer/network/door/door.ts';
+import { type Admission, admitAll } from '../../../src/peer/network/door/admission.ts';
+import { type IncomingJoinRequest, sendJoinRequest } from '../../../src/peer/network/door/door.ts';
 import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
 import type { Network } from '../../../src/peer/network/network.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
@@ -23,14 +23,14 @@ async function start(meshKey: Uint8Array, admission: Partial<Admission> = {}, fo
   const network = createLibp2pNetwork(options);
   const heard = new Recorder(network.self);
   started.push(network);
-  await network.start(heard, { ...openToAll, ...admission });
+  await network.start(heard, { ...admitAll, ...admission });
   return { network, heard, address: network.addresses()[0] ?? '' };
 }
 
 /** Answers everybody, and notes who came. */
-function host(visitors: Visitor[]): Partial<Admission> {
+function host(visitors: IncomingJoinRequest[]): Partial<Admission> {
   return {
-    onKnock: async (visitor) => {
+    onJoinRequest: async (visitor) => {
       visitors.push(visitor);
       return bytes(`hello ${text(visitor.request)}`);
     },
@@ -38,7 +38,7 @@ function host(visitors: Visitor[]): Partial<Admission> {
 }
 
 it('an invitation opens the door to one PC, which may ask again, and to no other', async () => {
-  const visitors: Visitor[] = [];
+  const visitors: IncomingJoinRequest[] = [];
   const { network, address } = await start(newKey, host(visitors));
   const secret = randomBytes(16);
   const call = {
@@ -47,13 +47,13 @@ it('an invitation opens the door to one PC, which may ask again, and to no other
     request: () => bytes('ann'),
     expected: network.self,
   };
-  await expect(knock(address, call)).rejects.toThrow();
+  await expect(sendJoinRequest(address, call)).rejects.toThrow();
   network.invite(secret, minuteMs);
   for (const _ of [1, 2]) {
-    const { answer, peer } = await knock(address, call);
+    const { answer, peer } = await sendJoinRequest(address, call);
     expect([text(answer), peer]).toEqual(['hello ann', network.self]);
   }
-  await expect(knock(address, { ...call, privateKey: await generateKeyPair('Ed25519') })).rejects.toThrow();
+  await expect(sendJoinRequest(address, { ...call, privateKey: await generateKeyPair('Ed25519') })).rejects.toThrow();
   expect(visitors.map(({ opens }) => opens)).toEqual(['invitation', 'invitation']);
 });
 
@@ -64,15 +64,15 @@ it('the answer of another peer than the one that has invited is not taken', asyn
   network.invite(secret, minuteMs);
   const privateKey = await generateKeyPair('Ed25519');
   const call = { key: secret, privateKey, request: () => bytes('ann'), expected: other.network.self };
-  await expect(knock(address, call)).rejects.toThrow();
+  await expect(sendJoinRequest(address, call)).rejects.toThrow();
 });
 
 it('a peer with the old key is led to the door, and connects once it has the new one', async () => {
-  const visitors: Visitor[] = [];
+  const visitors: IncomingJoinRequest[] = [];
   const member = await start(newKey, host(visitors), [oldKey]);
   const late = await start(oldKey, {
     request: () => bytes('late'),
-    onAnswer: (_from, answer) => {
+    onJoinAnswer: (_from, answer) => {
       if (text(answer) === 'hello late') late.network.changeKey(newKey);
     },
   });
@@ -89,7 +89,7 @@ it('a peer that is shut out gets what was sent to it before, and then nothing, a
   await until('they are connected', () => a.heard.has(`up ${b.network.self}`) && b.heard.has(`up ${a.network.self}`));
   removed.add(b.network.self);
   a.network.send(b.network.self, bytes('goodbye'));
-  a.network.dismiss(b.network.self);
+  a.network.disconnect(b.network.self);
   await until(
     'both have noticed',
     () => a.heard.has(`down ${b.network.self}`) && b.heard.has(`down ${a.network.self}`),

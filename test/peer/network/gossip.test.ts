@@ -2,15 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, it, vi } from 'vitest';
-import { OwnEnds } from '../../../src/peer/network/dialing/own-ends.ts';
+import { LocalEndpoints } from '../../../src/peer/network/dialing/own-ends.ts';
 import { Keyring } from '../../../src/peer/network/door/keyring.ts';
-import { createNode, type Node, topicName } from '../../../src/peer/network/node.ts';
+import { createNode, type MeshNode, topicName } from '../../../src/peer/network/node.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const meshKey = randomBytes(32);
 const topic = topicName('tasks');
 
-async function start(): Promise<Node> {
+async function start(): Promise<MeshNode> {
   const traffic = { sentBytes: 0, receivedBytes: 0 };
   const privateKey = await generateKeyPair('Ed25519');
   const listen = ['/ip4/127.0.0.1/tcp/0'];
@@ -18,10 +18,10 @@ async function start(): Promise<Node> {
     privateKey,
     keyring: new Keyring(meshKey),
     standing: () => 'member',
-    answerDoor: async () => null,
+    answerJoinRequest: async () => null,
     listen,
     traffic,
-    ownEnds: new OwnEnds(),
+    localEndpoints: new LocalEndpoints(),
     mayGossip: () => true,
   });
   await node.start();

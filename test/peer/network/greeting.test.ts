@@ -8,7 +8,7 @@ describe('a connection on which no link comes up', () => {
 
   const greet = async (one: Bench): Promise<void> => {
     one.connections = 1;
-    one.neighbour.connected();
+    one.neighbour.onConnected();
     await beSilentFor(one, 8);
   };
 
@@ -45,7 +45,7 @@ describe('a connection on which no link comes up', () => {
     await greet(one);
     expect(one.neighbour.losesLargePackets()).toBe(true);
     one.connections = 1;
-    one.neighbour.connected();
+    one.neighbour.onConnected();
     await settle();
     answer(one.opened.at(-1) as Stream);
     await settle();
@@ -59,7 +59,7 @@ describe('a connection on which no link comes up', () => {
       await new Promise((resolve) => setTimeout(resolve, 9_000));
       return 'answers';
     };
-    one.neighbour.connected();
+    one.neighbour.onConnected();
     await beSilentFor(one, 16);
     expect(one.calls).toContain('probe');
     expect(one.calls).not.toContain('abandon');

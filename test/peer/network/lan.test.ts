@@ -3,13 +3,13 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { Logger, PrivateKey } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { type Heard, LanDiscovery } from '../../../src/peer/network/discovery/mdns.ts';
+import { LanDiscovery, type PeerAnnouncement } from '../../../src/peer/network/discovery/mdns.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { PeerRecords } from '../../../src/peer/network/discovery/peer-records.ts';
-import { opened, type Records, sealed } from '../../../src/peer/network/discovery/seal.ts';
-import { fromStrings } from '../../../src/peer/network/discovery/txt.ts';
+import { type DnsRecords, sealRecords, verifySealedRecords } from '../../../src/peer/network/discovery/seal.ts';
+import { fromTxtStrings } from '../../../src/peer/network/discovery/txt.ts';
 import { meshServiceName } from '../../../src/peer/network/door/mesh-key.ts';
-import { Lan } from '../../../src/peer/network/lan.ts';
+import { LanConnector } from '../../../src/peer/network/lan.ts';
 import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
 import type { Network } from '../../../src/peer/network/network.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
@@ -98,19 +98,19 @@ describe('an announcement', () => {
   it('can be read only by members of the mesh, and only unchanged', () => {
     const records = recordsOf(['/ip4/10.0.0.7/tcp/4001']).write();
     const others = recordsOf(['/ip4/10.0.0.8/tcp/4001']).write();
-    const answers = sealed(records, sender, meshKey);
-    const seal = answers.at(-1) as Extract<Records[number], { type: 'TXT' }>;
-    const renamed = Buffer.from(fromStrings(seal.data).toString('latin1').replace('laptop', 'desktop'), 'latin1');
-    expect(opened(answers, meshKey)).toEqual({ records, sender });
-    expect(opened(answers, otherKey)).toBeNull();
-    expect(opened([...others, seal], meshKey)).toBeNull();
-    expect(opened([...records, { ...seal, data: renamed }], meshKey)).toBeNull();
-    expect(opened(records, meshKey)).toBeNull();
-    expect(opened([], meshKey)).toBeNull();
+    const answers = sealRecords(records, sender, meshKey);
+    const seal = answers.at(-1) as Extract<DnsRecords[number], { type: 'TXT' }>;
+    const renamed = Buffer.from(fromTxtStrings(seal.data).toString('latin1').replace('laptop', 'desktop'), 'latin1');
+    expect(verifySealedRecords(answers, meshKey)).toEqual({ records, sender });
+    expect(verifySealedRecords(answers, otherKey)).toBeNull();
+    expect(verifySealedRecords([...others, seal], meshKey)).toBeNull();
+    expect(verifySealedRecords([...records, { ...seal, data: renamed }], meshKey)).toBeNull();
+    expect(verifySealedRecords(records, meshKey)).toBeNull();
+    expect(verifySealedRecords([], meshKey)).toBeNull();
   });
 
   it('that is repeated is read only once, also if somebody else repeats its seal with other records', async () => {
-    const heard: Heard[] = [];
+    const heard: PeerAnnouncement[] = [];
     const discovery = new LanDiscovery({
       mesh: { name: 'home', key: meshKey },
       self: { peer: 'self' as PeerId, name: 'self', startedAt: 0 },
@@ -119,12 +119,12 @@ describe('an announcement', () => {
       addresses: () => [],
       neighbours: () => 1,
       onPeer: (one) => heard.push(one),
-      onCopy: noop,
+      onDuplicate: noop,
       onOtherMesh: noop,
       onProblem: noop,
     });
     const socket = new LanSocket(['127.0.0.1'], noop);
-    const answers = (address: string): Records => sealed(recordsOf([address]).write(), sender, meshKey);
+    const answers = (address: string): DnsRecords => sealRecords(recordsOf([address]).write(), sender, meshKey);
     const [first, moved] = [answers('/ip4/10.0.0.7/tcp/4001'), answers('/ip4/10.0.0.8/tcp/4001')];
     const [seal] = first.slice(-1);
     for (const sent of [first, first, [...moved.slice(0, -1), ...(seal === undefined ? [] : [seal])], moved]) {
@@ -147,19 +147,19 @@ describe('an announcement', () => {
   ])('that a peer repeats %s a reason to dial it (connected directly: %s)', (_, isReached, times) => {
     const on = vi.spyOn(LanSocket.prototype, 'on');
     const announced = vi.fn();
-    const lan = new Lan({
+    const lan = new LanConnector({
       mesh: { name: 'home', key: meshKey },
       self: { peer: 'self' as PeerId, name: 'self', startedAt: 0 },
       // So it sends nothing.
       interfaces: [],
       logger: { forComponent: () => silent },
-      ...{ addresses: () => [], neighbours: () => 1, moved: noop, onProblem: noop },
-      dialer: { announced, isReached: () => isReached, isSelfAt: async () => false },
+      ...{ addresses: () => [], neighbours: () => 1, onAddressLost: noop, onProblem: noop },
+      dialer: { onAnnounced: announced, isDirectlyConnected: () => isReached, isSelfAt: async () => false },
       // At least through another peer.
       neighbour: () => ({ isUp: () => true, isRefused: () => false, losesLargePackets: () => false }),
     });
     const hear = on.mock.calls.find(([event]) => event === 'response')?.[1] as unknown as (...args: unknown[]) => void;
-    const answers = sealed(recordsOf(['/ip4/10.0.0.7/tcp/4001']).write(), sender, meshKey);
+    const answers = sealRecords(recordsOf(['/ip4/10.0.0.7/tcp/4001']).write(), sender, meshKey);
     for (const _ of ['first', 'second', 'third']) hear({ answers }, { address: '10.0.0.7' });
     expect(announced).toHaveBeenCalledTimes(times);
     lan.stop();
@@ -180,11 +180,11 @@ describe('an announcement', () => {
     const records = recordsOf(['/ip4/127.0.0.1/tcp/1']).write();
     for (let count = 0; count < 100; count++) {
       stranger.respond(records);
-      stranger.respond(sealed(records, { ...sender, name: `made up ${count}` }, otherKey));
+      stranger.respond(sealRecords(records, { ...sender, name: `made up ${count}` }, otherKey));
     }
     expect(dialled).not.toContain(peer);
     await until('one of a member is dialled', () => {
-      stranger.respond(sealed(records, sender, meshKey));
+      stranger.respond(sealRecords(records, sender, meshKey));
       return dialled.includes(peer);
     });
     stranger.destroy();

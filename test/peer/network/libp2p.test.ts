@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { PrivateKey } from '@libp2p/interface';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { mostPending } from '../../../src/peer/network/door/gate.ts';
+import { maxPendingConnections } from '../../../src/peer/network/door/gate.ts';
 import type { NetworkEvent } from '../../../src/peer/network/events.ts';
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../../../src/peer/network/libp2p.ts';
 import type { Network } from '../../../src/peer/network/network.ts';
@@ -101,7 +101,7 @@ describe('the libp2p network', () => {
     const end = new AbortController();
     const strangers = connectAsStranger(a.network.addresses()[0] ?? '', {
       count: 10_000,
-      atOnce: mostPending + 100,
+      atOnce: maxPendingConnections + 100,
       manner: 'silent',
       signal: end.signal,
     });

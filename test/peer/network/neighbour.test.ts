@@ -29,14 +29,14 @@ describe('a neighbour', () => {
   describe('N1: the stream is opened', () => {
     it('by the peer with the smaller id, at once', async () => {
       const one = bench(smaller);
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await settle();
       expect(one.opened).toHaveLength(1);
     });
 
     it('by the other peer only if no stream came for half a second', async () => {
       const [served, waiting] = [bench(larger), bench(larger)];
-      for (const one of [served, waiting]) one.neighbour.connected();
+      for (const one of [served, waiting]) one.neighbour.onConnected();
       await vi.advanceTimersByTimeAsync(400);
       answer(served.receiveStream());
       await vi.advanceTimersByTimeAsync(200);
@@ -46,7 +46,7 @@ describe('a neighbour', () => {
 
     it('again if the stream fails', async () => {
       const one = bench(smaller);
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await settle();
       one.opened[0]?.abort(new Error('reset'));
       await vi.advanceTimersByTimeAsync(500);
@@ -57,7 +57,7 @@ describe('a neighbour', () => {
   describe('N2: of two streams', () => {
     it('keeps its own if it has the smaller id and both opened at once', async () => {
       const one = bench(smaller);
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await settle();
       expect(wasAborted(one.receiveStream())).toBe(true);
       for (const far of one.opened) answer(far);
@@ -67,7 +67,7 @@ describe('a neighbour', () => {
 
     it('takes the incoming one if it has the larger id', async () => {
       const one = bench(larger);
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await vi.advanceTimersByTimeAsync(600);
       const far = one.receiveStream();
       answer(far);
@@ -92,7 +92,7 @@ describe('a neighbour', () => {
       const { one, far } = await up(smaller);
       one.connections = 0;
       far.abort(new Error('reset'));
-      one.neighbour.disconnected(Promise.resolve(true));
+      one.neighbour.onDisconnected(Promise.resolve(true));
       await vi.advanceTimersByTimeAsync(graceMs - 10);
       expect(one.handler.has('down m')).toBe(false);
       await vi.advanceTimersByTimeAsync(20);
@@ -184,7 +184,7 @@ describe('a neighbour', () => {
     ])('moves to a direct connection (as %s, after %i ms)', async (self, afterMs) => {
       const { one, far } = await relayed(self);
       one.direct = true;
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await vi.advanceTimersByTimeAsync(Math.max(0, afterMs - 10));
       expect(one.opened).toHaveLength(afterMs === 0 ? 1 : 0);
       await vi.advanceTimersByTimeAsync(20);
@@ -209,7 +209,7 @@ describe('a neighbour', () => {
     it('is not opened next to a direct one', async () => {
       const { one } = await up(smaller);
       one.direct = false;
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await vi.advanceTimersByTimeAsync(1_000);
       expect(one.opened).toEqual([]);
     });
@@ -217,7 +217,7 @@ describe('a neighbour', () => {
     it('stays as long as there is no other, and is not probed directly', async () => {
       const { one } = await relayed(smaller);
       one.found = 'gone';
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       await beSilentFor(one, 25);
       expect(one.neighbour.isUp()).toBe(true);
       expect(one.opened).toEqual([]);
@@ -254,7 +254,7 @@ describe('a neighbour', () => {
       const one = bench(larger);
       one.handler.refuses = () => 'no';
       await roundsOf(one);
-      one.neighbour.connected();
+      one.neighbour.onConnected();
       const again = one.receiveStream();
       const heard: unknown[] = [];
       again.addEventListener('message', (event) => heard.push(event));

@@ -13,7 +13,7 @@ async function listen(): Promise<{ server: Server; look(ports: OpenPorts): Promi
   await once(server, 'listening');
   const address = `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`;
   const connection = { remotePeer: peer, remoteAddr: multiaddr(address), direct: true } as unknown as Connection;
-  return { server, look: (ports) => ports.look(connection, [address]) };
+  return { server, look: (ports) => ports.probe(connection, [address]) };
 }
 
 async function close(server: Server): Promise<void> {
@@ -26,17 +26,17 @@ describe('the process of another peer', () => {
     const { server, look } = await listen();
     const ports = new OpenPorts();
     await look(ports);
-    expect(await ports.hasEnded(peer)).toBe(false);
+    expect(await ports.hasExited(peer)).toBe(false);
     await close(server);
     await look(ports);
-    expect(await ports.hasEnded(peer)).toBe(true);
+    expect(await ports.hasExited(peer)).toBe(true);
   });
 
   it('has ended if the system closes its port a moment after its connections', async () => {
     const { server, look } = await listen();
     const ports = new OpenPorts();
     await look(ports);
-    const hasEnded = ports.hasEnded(peer);
+    const hasEnded = ports.hasExited(peer);
     await once(server, 'connection');
     await close(server);
     expect(await hasEnded).toBe(true);
@@ -47,6 +47,6 @@ describe('the process of another peer', () => {
     const ports = new OpenPorts();
     await close(server);
     await look(ports);
-    expect(await ports.hasEnded(peer)).toBe(false);
+    expect(await ports.hasExited(peer)).toBe(false);
   });
 });

@@ -82,10 +82,10 @@ describe('peers in separate processes', () => {
   }
 
   it('are reported as down after a kill -9, and as ended', async () => {
-    const looked = vi.spyOn(OpenPorts.prototype, 'look');
+    const looked = vi.spyOn(OpenPorts.prototype, 'probe');
     const { heard, other, peer } = await meet();
     // At first, a peer may not have told its addresses. The networks of earlier tests may still look for others.
-    const isKnown = ([{ remotePeer }, listening]: Parameters<OpenPorts['look']>): boolean =>
+    const isKnown = ([{ remotePeer }, listening]: Parameters<OpenPorts['probe']>): boolean =>
       remotePeer.toString() === peer && listening.length > 0;
     await until('its port is known', () =>
       looked.mock.calls.some((call, index) => isKnown(call) && looked.mock.settledResults[index]?.type === 'fulfilled'),

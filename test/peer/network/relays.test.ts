@@ -49,7 +49,7 @@ class Bench implements RelayHost {
 it('R1: a peer relays only to peers that it reaches directly', () => {
   const { relays, served } = new Bench([]);
   const serves = [[], [true], [true, true], [false], [true, false], [true], []].map((connections) => {
-    relays.serve(target, connections.map(connection));
+    relays.updateReservation(target, connections.map(connection));
     return served.has(target);
   });
   expect(serves).toEqual([false, true, true, false, false, true, false]);
@@ -58,15 +58,15 @@ it('R1: a peer relays only to peers that it reaches directly', () => {
 it('R2: a peer asks a few neighbours at a time to relay, starting with the one that helped before', async () => {
   const helper = others[0] as PeerId;
   const { relays, asked } = new Bench(others, helper);
-  for (let rounds = 1; (await relays.reach(target)) === null; rounds++) expect(asked).toHaveLength(3 * rounds);
+  for (let rounds = 1; (await relays.connect(target)) === null; rounds++) expect(asked).toHaveLength(3 * rounds);
   asked.length = 0;
-  expect(await relays.reach(target)).toBe(helper);
+  expect(await relays.connect(target)).toBe(helper);
   expect(asked).toEqual([helper]);
 });
 
 it('R2: a peer runs only one search for a relay to the same peer at a time', async () => {
   const helper = others[0] as PeerId;
   const { relays, asked } = new Bench([helper], helper);
-  expect(await Promise.all([relays.reach(target), relays.reach(target)])).toEqual([helper, null]);
+  expect(await Promise.all([relays.connect(target), relays.connect(target)])).toEqual([helper, null]);
   expect(asked).toEqual([helper]);
 });

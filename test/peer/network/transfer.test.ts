@@ -4,13 +4,13 @@ import type { Stream } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { muxer } from '../../../src/peer/network/streams/muxer.ts';
+import { createMuxer } from '../../../src/peer/network/streams/muxer.ts';
 import {
-  get,
-  put,
+  downloadFile,
   serveTransfer,
   type TransferHandler,
   transferProtocol,
+  uploadFile,
 } from '../../../src/peer/network/streams/transfer.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -21,7 +21,7 @@ const nodeOf = async (): Promise<Libp2p> =>
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
     transports: [tcp()],
     connectionEncrypters: [noise()],
-    streamMuxers: [muxer()],
+    streamMuxers: [createMuxer()],
     connectionMonitor: { enabled: false },
   });
 
@@ -60,19 +60,19 @@ const some = (bytes: number): Buffer => Buffer.from(Array.from({ length: bytes }
 describe('a copy', () => {
   it.each([0, 1, 128 * 1024, 5_000_000])('of %i bytes is sent and fetched unchanged', async (bytes) => {
     const content = some(bytes);
-    await put(await open(), 'a/b', chunked(content));
+    await uploadFile(await open(), 'a/b', chunked(content));
     expect(kept.get('a/b')?.equals(content)).toBe(true);
-    const fetched = Buffer.concat(await all(get(await open(), 'a/b')));
+    const fetched = Buffer.concat(await all(downloadFile(await open(), 'a/b')));
     expect(fetched.equals(content)).toBe(true);
   });
 
   it('that the other peer does not have is reported at once', async () => {
-    await expect(all(get(await open(), 'a/b'))).rejects.toThrow('not here');
+    await expect(all(downloadFile(await open(), 'a/b'))).rejects.toThrow('not here');
   });
 
   it('that the other peer refuses is reported with the reason', async () => {
     handler = { ...handler, onPut: () => Promise.reject(new Error('too large')) };
-    await expect(put(await open(), 'a/b', chunked(some(10)))).rejects.toThrow('too large');
+    await expect(uploadFile(await open(), 'a/b', chunked(some(10)))).rejects.toThrow('too large');
   });
 
   it('that the other peer refuses or already has is not sent completely', async () => {
@@ -83,7 +83,7 @@ describe('a copy', () => {
       const source = async function* (): AsyncGenerator<Uint8Array> {
         for (; made < 200; made += 1) yield content;
       };
-      await put(await open(), 'a/b', source()).catch((error: Error) => expect(error.message).toBe('too large'));
+      await uploadFile(await open(), 'a/b', source()).catch((error: Error) => expect(error.message).toBe('too large'));
       expect(made).toBeLessThan(100);
     }
   });
@@ -105,7 +105,7 @@ describe('a copy', () => {
       yield some(1_000);
       throw new Error('the disk broke');
     };
-    await expect(put(await open(), 'a/b', broken())).rejects.toThrow('the disk broke');
+    await expect(uploadFile(await open(), 'a/b', broken())).rejects.toThrow('the disk broke');
     await waitFor('the other noticed', () => told !== null);
     expect(kept.has('a/b')).toBe(false);
   });
@@ -127,7 +127,7 @@ describe('a copy', () => {
     const source = async function* (): AsyncGenerator<Uint8Array> {
       for (; made < 128; made += 1) yield content;
     };
-    const sending = put(await open(), 'a/b', source());
+    const sending = uploadFile(await open(), 'a/b', source());
     await waitFor('it is stuck', () => taken > 0);
     let [before, still] = [-1, 0];
     await waitFor('it has filled what there is', () => {

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLevelStore } from '../../../src/peer/store/level-store.ts';
-import type { Loss, StoreContents } from '../../../src/peer/store/store.ts';
-import { toBytes } from '../../../src/protocol/values/cbor.ts';
+import type { DataLoss, StoreContents } from '../../../src/peer/store/store.ts';
+import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { storeContract } from '../../contracts/store.ts';
 import { everyKind, nothing, someRecord, someRegister, taskOf } from '../../support/stored-records.ts';
 
@@ -55,14 +55,14 @@ describe('the store on disk', () => {
 
   test.each([
     ['bytes that are not CBOR', registerKey, new Uint8Array([0xff, 0x00])],
-    ['a value without an envelope', registerKey, toBytes({ promised: null, accepted: null })],
-    ['a register without its promise', registerKey, toBytes({ v: 1, data: { accepted: null } })],
-    ['a key with an invalid task id', 'register!xyz', toBytes({ v: 1, data: { promised: null, accepted: null } })],
-    ['an unknown kind of record', 'riddle!x', toBytes({ v: 1, data: 1 })],
-    ['damaged counts', 'meta!counts', toBytes({ v: 1, data: 'two' })],
+    ['a value without an envelope', registerKey, encodeCbor({ promised: null, accepted: null })],
+    ['a register without its promise', registerKey, encodeCbor({ v: 1, data: { accepted: null } })],
+    ['a key with an invalid task id', 'register!xyz', encodeCbor({ v: 1, data: { promised: null, accepted: null } })],
+    ['an unknown kind of record', 'riddle!x', encodeCbor({ v: 1, data: 1 })],
+    ['damaged counts', 'meta!counts', encodeCbor({ v: 1, data: 'two' })],
   ])('reports %s with the key and the reason, and reads the other records', async (_, key, value) => {
     await run(0);
-    await plant(`task!${taskOf('b')}`, toBytes({ v: 1, data: someRecord(1) }));
+    await plant(`task!${taskOf('b')}`, encodeCbor({ v: 1, data: someRecord(1) }));
     await plant(key, value);
     const { stored, unreadable } = await find();
     expect(unreadable).toEqual([{ key, why: expect.stringMatching(/./) }]);
@@ -83,12 +83,12 @@ describe('the store on disk', () => {
     // On a full disk, LevelDB would refuse all later writes, too.
     const full = createLevelStore(folder, async () => 5 * 2 ** 20);
     await full.open();
-    await full.shrink();
+    await full.compact();
     await full.close();
     const store = createLevelStore(folder);
     await store.open();
     expect(await sizeMb()).toBeGreaterThan(5);
-    await store.shrink();
+    await store.compact();
     expect(await sizeMb()).toBeLessThan(1);
     await store.close();
     expect((await find()).stored.registers).toHaveLength(1);
@@ -108,7 +108,7 @@ describe('the store on disk', () => {
   });
 
   test('refuses data in a newer format, and leaves it unlocked and unchanged', async () => {
-    await plant(registerKey, toBytes({ v: 3, data: ['of the future'] }));
+    await plant(registerKey, encodeCbor({ v: 3, data: ['of the future'] }));
     const message = expect.stringContaining('newer version');
     await expect(find()).rejects.toMatchObject({ code: 'newer-format', folder, message });
     const db = new Level<string, Uint8Array>(folder, { valueEncoding: 'view' });
@@ -118,7 +118,7 @@ describe('the store on disk', () => {
 
   describe('a loss of data', () => {
     /** The loss is found at every start until `begin`. */
-    const isFound = async (loss: Loss): Promise<void> => {
+    const isFound = async (loss: DataLoss): Promise<void> => {
       for (let start = 0; start < 2; start++) expect((await find()).loss).toEqual(loss);
       await run(0);
       expect((await find()).loss).toBe(null);

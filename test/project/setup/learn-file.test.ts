@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
-import { learnFile } from '../../../src/project/setup/learn-file.ts';
+import { registerFileSecrets } from '../../../src/project/setup/learn-file.ts';
 
 const pem = `-----BEGIN PRIVATE KEY-----\n${'MIIEvQIBADANBgkq9hkiG9w0BAQEFAASC'.repeat(2)}\nZm9vYmFyYmF6cXV4Zm9v\n-----END PRIVATE KEY-----`;
 
@@ -23,6 +23,6 @@ test.each([
   ['a key in a file of settings', `NAME=x\nKEY="${pem}"\n`, 'Zm9vYmFyYmF6cXV4Zm9v', 'BEGIN'],
   ['a file with one token', '51e0d5b1f2a94c3c8d7e6f5a4b3c2d1e\n', '51e0d5b1f2a94c3c8d7e6f5a4b3c2d1e', 'token'],
 ])('the secrets in %s are known, and its everyday values are not', (name, text, secret, everyday) => {
-  learnFile(name, text);
-  expect(secrets.hideKnown(`${everyday} is not ${secret}`)).toBe(`${everyday} is not ***`);
+  registerFileSecrets(name, text);
+  expect(secrets.redactRegistered(`${everyday} is not ${secret}`)).toBe(`${everyday} is not ***`);
 });

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { lend } from '../../../src/project/setup/lend.ts';
+import { lendFiles } from '../../../src/project/setup/lend.ts';
 import { person } from '../../agents/support.ts';
 import { counted } from '../testing/support.ts';
 import { useSetup } from './support.ts';
@@ -97,6 +97,6 @@ test.each(['sha1', 'sha256'])('a copy of a lent file is recognized in a reposito
   const clone = join(pc.folder, format);
   person(pc.folder, 'init', '--quiet', `--object-format=${format}`, clone);
   mkdirSync(join(clone, '.git', 'info'), { recursive: true });
-  const { files } = await lend(clone, { '.env': from() });
+  const { files } = await lendFiles(clone, { '.env': from() });
   expect(files).toEqual([{ path: '.env', blob: person(clone, 'hash-object', from()) }]);
 });

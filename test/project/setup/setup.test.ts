@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
-import type { Source } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/record.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { validMs } from '../../agents/pc.ts';
@@ -155,7 +155,7 @@ describe('what the setup changes', () => {
   test('is not published either by a task that continues what was kept on this PC', async () => {
     pc.personPushes(files);
     const token = `ghp_${'a1B2'.repeat(9)}`;
-    secrets.learn('a token', token);
+    secrets.register('a token', token);
     const first = start({ setup: setup(), executor: `echo ${token} > b.txt; echo ready; sleep 60` });
     await first.said('ready');
     expect(await first.handedOver()).toBeNull();
@@ -171,7 +171,7 @@ describe('what the setup changes', () => {
     pc.personPushes({ ...files, 'a.txt': 'theirs\n' }, branch);
     person(join(pc.folder, 'checkout'), 'reset', '--quiet', '--hard', 'HEAD~1');
     pc.personPushes({ ...files, 'a.txt': 'ours\n' });
-    const source: Source = {
+    const source: TaskSource = {
       ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch, why: 'conflict', threads: [] },
     };
     const executor = 'printf "both\\n" > a.txt; git add a.txt';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { type Fresh, WarmCache } from '../../../src/project/setup/warm-cache.ts';
+import { type FreshFolders, WarmCache } from '../../../src/project/setup/warm-cache.ts';
 import type { Repository } from '../../../src/protocol/record.ts';
 import { type Files, useFolder } from '../../agents/support.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 /** A home and a clone with these files, as a setup leaves them. */
-function attempt(name: string, inHome: Files = {}, inClone: Files = {}): Fresh {
+function attempt(name: string, inHome: Files = {}, inClone: Files = {}): FreshFolders {
   const [home, clone] = [join(folder.path, name, 'home'), join(folder.path, name, 'clone')];
   writeTree(home, inHome);
   writeTree(clone, inClone);
@@ -31,7 +31,7 @@ const read = (...path: readonly string[]): string => readFileSync(join(...path),
 describe.skipIf(process.platform !== 'linux')('the result of a setup', () => {
   test('is there for the next task of the repository, and for no other', async () => {
     const first = attempt('one', { 'go/pkg/mod/y': 'go', '.npmrc': 'login' }, { 'web/node_modules/x': 'npm' });
-    await cache.keep(widgets, { ...entry, outputs: ['web/node_modules'] }, first);
+    await cache.save(widgets, { ...entry, outputs: ['web/node_modules'] }, first);
     const [next, other] = [attempt('next'), attempt('other')];
     expect(await cache.restore({ ...widgets, owner: 'Acme' }, 'one', next)).toMatchObject({ sources: 'a' });
     expect(await cache.restore(gears, 'one', other)).toBeNull();
@@ -41,7 +41,7 @@ describe.skipIf(process.platform !== 'linux')('the result of a setup', () => {
   });
 
   test('gives only its downloads to a task with other manifests', async () => {
-    await cache.keep(
+    await cache.save(
       widgets,
       { ...entry, outputs: ['node_modules'] },
       attempt('one', { '.cache/x': 'x' }, { 'node_modules/x': '' }),
@@ -52,11 +52,11 @@ describe.skipIf(process.platform !== 'linux')('the result of a setup', () => {
   });
 
   test('is a copy, so a task cannot change what the next one gets', async () => {
-    await cache.keep(widgets, entry, attempt('one', { '.cache/pip/x': 'good' }));
+    await cache.save(widgets, entry, attempt('one', { '.cache/pip/x': 'good' }));
     const [first, second] = [attempt('first'), attempt('second')];
     await cache.restore(widgets, 'one', first);
     writeFileSync(join(first.home, '.cache/pip/x'), 'bad');
-    cache.refillLater(widgets);
+    cache.refillInBackground(widgets);
     await waitFor('the spare', () => existsSync(join(folder.path, 'downloads', kept()[0] ?? '', 'spare')));
     await cache.restore(widgets, 'one', second);
     expect(read(second.home, '.cache/pip/x')).toBe('good');
@@ -67,7 +67,7 @@ describe.skipIf(process.platform !== 'linux')('the result of a setup', () => {
     const one = attempt('one', { '.npm/_cacache/x': 'npm', 'go/pkg/none': '' }, { 'web/node_modules/x': '' });
     symlinkSync(join(persons.home, '.cache'), join(one.home, '.cache'));
     symlinkSync(join(persons.home, 'mod'), join(one.home, 'go/pkg/mod'));
-    await cache.keep(widgets, { ...entry, outputs: ['web/node_modules'] }, one);
+    await cache.save(widgets, { ...entry, outputs: ['web/node_modules'] }, one);
     const next = attempt('next');
     symlinkSync(persons.clone, join(next.clone, 'web'));
     await cache.restore(widgets, 'one', next);
@@ -76,13 +76,13 @@ describe.skipIf(process.platform !== 'linux')('the result of a setup', () => {
 
   test('is not kept if the disk is nearly full', async () => {
     const full = new WarmCache(folder.path, async () => gib);
-    await full.keep(widgets, entry, attempt('one', { '.cache/x': 'x' }));
+    await full.save(widgets, entry, attempt('one', { '.cache/x': 'x' }));
     expect(existsSync(join(folder.path, 'downloads'))).toBe(false);
   });
 
   test('is removed once no task has used it for a month, like the downloads of an older version', async () => {
-    await cache.keep(widgets, entry, attempt('one', { '.cache/x': 'x' }));
-    await cache.keep(gears, entry, attempt('two', { '.cache/x': 'x' }));
+    await cache.save(widgets, entry, attempt('one', { '.cache/x': 'x' }));
+    await cache.save(gears, entry, attempt('two', { '.cache/x': 'x' }));
     const [old = '', recent] = kept();
     utimesSync(join(folder.path, 'downloads', old), 0, 0);
     mkdirSync(join(folder.path, 'downloads', 'older', '.cache'), { recursive: true });

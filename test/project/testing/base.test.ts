@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Source } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/record.ts';
 import { jobFor } from '../../agents/support.ts';
 import { writeTree } from '../support.ts';
 import { counted, useVerify } from './support.ts';
@@ -56,7 +56,7 @@ describe('tests that fail without the change too', () => {
     pc.personPushes(suite);
     const branch = 'peer/issue-7';
     pc.personPushes({ 'cases/sum': 'fail' }, branch);
-    const source: Source = {
+    const source: TaskSource = {
       type: 'pull',
       number: 12,
       url: 'https://forge.example/12',

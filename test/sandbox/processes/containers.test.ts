@@ -1,7 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { projectOf, removeProject, removeProjects } from '../../../src/sandbox/processes/containers.ts';
+import {
+  composeProjectName,
+  removeComposeProject,
+  removeComposeProjects,
+} from '../../../src/sandbox/processes/containers.ts';
 
 const tool = ['docker', 'podman'].find((name) => {
   try {
@@ -14,7 +18,7 @@ const tool = ['docker', 'podman'].find((name) => {
 if (tool === undefined) console.log('containers are not removed here: neither docker nor podman runs');
 
 const home = randomUUID().slice(0, 8);
-const projects = [projectOf(`${home}.one.run`), projectOf(`${home}.two.run`)] as const;
+const projects = [composeProjectName(`${home}.one.run`), composeProjectName(`${home}.two.run`)] as const;
 const call = (...args: readonly string[]): string =>
   execFileSync(tool ?? '', args, { encoding: 'utf8', stdio: 'pipe' }).trim();
 const labelled = (project: string): readonly string[] => ['--label', `com.docker.compose.project=${project}`];
@@ -42,19 +46,19 @@ describe.skipIf(tool === undefined)('what Docker Compose leaves behind', () => {
     execFileSync(tool ?? '', ['import', '-', `${home}-empty`], { input: Buffer.alloc(10_240), stdio: 'pipe' });
   });
   afterEach(async () => {
-    for (const project of projects) await removeProject(project);
+    for (const project of projects) await removeComposeProject(project);
   });
   afterAll(() => call('rmi', '--force', `${home}-empty`));
 
   test('is removed for one attempt, and nothing of another one', async () => {
     for (const project of projects) composeUp(project);
-    expect(await removeProject(projects[0])).toBe(3);
+    expect(await removeComposeProject(projects[0])).toBe(3);
     expect(projects.map(left)).toEqual([0, 3]);
   });
 
   test('is removed for all attempts of a home, after its peer was killed', async () => {
     for (const project of projects) composeUp(project);
-    await removeProjects(`${home}.`);
+    await removeComposeProjects(`${home}.`);
     expect(projects.map(left)).toEqual([0, 0]);
   });
 });

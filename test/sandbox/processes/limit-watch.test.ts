@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { LimitWatch } from '../../../src/sandbox/limits/limit-watch.ts';
-import { mostTasks, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
-import { scopeFor } from '../../../src/sandbox/limits/scope.ts';
+import { LimitMonitor } from '../../../src/sandbox/limits/limit-watch.ts';
+import { hardTaskLimit, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
+import { prepareSystemdScope } from '../../../src/sandbox/limits/scope.ts';
 import type { MemoryKills } from '../../../src/sandbox/limits/usage.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
-import { MarkVariable } from '../../../src/sandbox/processes/processes.ts';
+import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import { supervise } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
 import { useReadableCheckout } from '../../support/other-user.ts';
@@ -86,20 +86,20 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
   });
 
   /** `kills` is what the system has counted at each look after the start. */
-  function watchWith(kills: readonly MemoryKills[], memoryBytes: number | null = null): LimitWatch {
+  function watchWith(kills: readonly MemoryKills[], memoryBytes: number | null = null): LimitMonitor {
     const counts = [before, ...kills].values();
     const read = (): MemoryKills => counts.next().value ?? kills.at(-1) ?? before;
-    return new LimitWatch(new ProcessTree(mark), { tasks: 4_096, memoryBytes }, () => {}, read);
+    return new LimitMonitor(new ProcessTree(mark), { tasks: 4_096, memoryBytes }, () => {}, read);
   }
 
   test('is a casualty if the PC was out of memory', () => {
-    expect(watchWith([{ killed: 4, limitsReached: 5 }]).isCasualty()).toBe(true);
+    expect(watchWith([{ killed: 4, limitsReached: 5 }]).isOomVictim()).toBe(true);
     expect(said).toEqual(['[mesh] this PC was out of memory, and the system has ended a program']);
-    expect(watchWith([]).isCasualty()).toBe(false);
+    expect(watchWith([]).isOomVictim()).toBe(false);
   });
 
   test('is to blame if it has reached its own limit, however much memory the PC has', () => {
-    expect(watchWith([{ killed: 4, limitsReached: 6 }]).isCasualty()).toBe(false);
+    expect(watchWith([{ killed: 4, limitsReached: 6 }]).isOomVictim()).toBe(false);
     expect(said).toEqual(['[mesh] a memory limit was reached, and the system has ended a program']);
   });
 
@@ -108,17 +108,17 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
     ['even if the PC was out of memory before', { killed: 4, limitsReached: 5 }, { killed: 5, limitsReached: 6 }],
   ])('is to blame at its own limit, %s', (_, ...kills) => {
     const watch = watchWith(kills);
-    watch.look();
-    expect(watch.isCasualty()).toBe(false);
+    watch.check();
+    expect(watch.isOomVictim()).toBe(false);
   });
 
   test('is to blame if the watch has ended it, even if the PC was out of memory before', async () => {
-    const child = spawn('sleep', ['300'], { env: { ...process.env, [MarkVariable]: mark } });
+    const child = spawn('sleep', ['300'], { env: { ...process.env, [ProcessTagVariable]: mark } });
     await untilSeen(child);
     const watch = watchWith([{ killed: 4, limitsReached: 5 }], 1);
-    watch.look();
+    watch.check();
     expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
-    expect(watch.isCasualty()).toBe(false);
+    expect(watch.isOomVictim()).toBe(false);
   });
 });
 
@@ -141,14 +141,14 @@ test('the system stops an endless fork, and nothing is left of it', async ({ ski
   await once(child, 'close');
   // The errors of the shell come through another pipe.
   const most = Number(/^\d+$/m.exec(lines.join(''))?.[0]);
-  expect(most).toBeGreaterThanOrEqual(mostTasks({ tasks: 50, memoryBytes: null }));
+  expect(most).toBeGreaterThanOrEqual(hardTaskLimit({ tasks: 50, memoryBytes: null }));
   expect(most).toBeLessThan(5_000);
   expect(alive(mark)).toBe(0);
 });
 
 test('systemd enforces the limits, and the command keeps its environment and arguments', async ({ skip }) => {
   const limits = { tasks: 200, memoryBytes: 2 ** 30 };
-  skip((await scopeFor(limits, {})) === null, 'no systemd runs programs for this user');
+  skip((await prepareSystemdScope(limits, {})) === null, 'no systemd runs programs for this user');
   const group = '/sys/fs/cgroup$(sed -n s/^0:://p /proc/self/cgroup)';
   await run(`cat ${group}/pids.max ${group}/memory.max; echo "\${XDG_RUNTIME_DIR-unset}"`, limits);
   expect(lines).toEqual(['400', String(2 ** 30), 'unset']);

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import { runLimited } from '../../../src/sandbox/limits/limited.ts';
+import { runWithTimeLimits } from '../../../src/sandbox/limits/limited.ts';
 import { useFolder } from '../../agents/support.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -15,7 +15,7 @@ test('what Node says about the proxy of the sandbox is left out', async () => {
   const script = `echo begun; echo '${warning}' >&2; echo '(node:10) Warning: old' >&2`;
   const [cwd, env] = [folder.path, { PATH: '/usr/bin:/bin' }];
   const lines: string[] = [];
-  await runLimited(
+  await runWithTimeLimits(
     { file: '/bin/sh', args: ['-c', script], cwd, env, mark: cwd, stdin: '/dev/null' },
     { idleMs: 600_000, wallMs: 3_600_000 },
     new AbortController().signal,
@@ -38,7 +38,7 @@ test('a PC that has slept for a night does not end its agents when it wakes up',
   const lines: string[] = [];
   const exit = await inVirtualTime(async (pass) => {
     const limits = { idleMs: 600_000, wallMs: 3_600_000 };
-    const running = runLimited(command, limits, new AbortController().signal, (line) => lines.push(line));
+    const running = runWithTimeLimits(command, limits, new AbortController().signal, (line) => lines.push(line));
     await waitFor('the agent', () => lines.includes('begun'));
     pass(60_000);
     // On a Mac, this clock goes on while the PC sleeps, but no timer runs.

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { excessIn, isToBlame, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
-import type { PcMemory, ProcessUsage } from '../../../src/sandbox/limits/usage.ts';
+import { findViolation, isCausingShortage, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
+import type { ProcessUsage, SystemMemory } from '../../../src/sandbox/limits/usage.ts';
 
 const gib = 1024 ** 3;
 const limits: ProcessLimits = { tasks: 4_096, memoryBytes: null };
-const pc: PcMemory = { totalBytes: 16 * gib, availableBytes: 8 * gib, swapBytes: 0, freeSwapBytes: 0 };
+const pc: SystemMemory = { totalBytes: 16 * gib, availableBytes: 8 * gib, swapBytes: 0, freeSwapBytes: 0 };
 /** Pids that no process has, so that nothing is asked of the system. */
 const none = 2 ** 30;
 const program = (pid: number, parent: number, memoryGib: number, tasks = 1): ProcessUsage => ({
@@ -13,12 +13,12 @@ const program = (pid: number, parent: number, memoryGib: number, tasks = 1): Pro
 });
 
 test('nothing ends while the PC has enough memory, however much the programs use', () => {
-  expect(excessIn([program(1, 0, 7), program(2, 1, 1, 4_000)], pc, limits)).toBeNull();
-  expect(excessIn([program(1, 0, 7)], null, limits)).toBeNull();
+  expect(findViolation([program(1, 0, 7), program(2, 1, 1, 4_000)], pc, limits)).toBeNull();
+  expect(findViolation([program(1, 0, 7)], null, limits)).toBeNull();
 });
 
 test('everything ends if there are too many processes and threads', () => {
-  const excess = excessIn([program(1, 0, 0), program(2, 1, 0, 4_096)], pc, limits);
+  const excess = findViolation([program(1, 0, 0), program(2, 1, 0, 4_096)], pc, limits);
   expect(excess).toEqual({
     pid: null,
     why: 'everything was stopped here: there were 4097 processes and threads, and at most 4096 are allowed',
@@ -32,7 +32,7 @@ test.each([
   ['one of many small ones, and not their agent', [agent, program(2, 1, 0.9), ...range(3, 12, 2, 0.8)], 3],
 ])('if the PC runs out of memory, one program ends: %s', (_, programs, pid) => {
   const short = { ...pc, availableBytes: gib };
-  const excess = excessIn(programs, short, limits);
+  const excess = findViolation(programs, short, limits);
   expect(excess?.pid).toBe(none + pid);
   expect(excess?.why).toMatch(
     /^program-\d+ was ended, which used \d\.\d GiB of memory: this PC had only 1\.0 GiB left$/,
@@ -45,17 +45,17 @@ function range(from: number, to: number, parent: number, memoryGib: number): rea
 
 test('a PC with free swap space is not out of memory', () => {
   const swapping = { ...pc, availableBytes: gib, swapBytes: 8 * gib, freeSwapBytes: 4 * gib };
-  expect(excessIn([program(1, 0, 12)], swapping, limits)).toBeNull();
+  expect(findViolation([program(1, 0, 12)], swapping, limits)).toBeNull();
 });
 
 test('programs that need little are not to blame, and do not end', () => {
   const short = { ...pc, availableBytes: gib / 2 };
-  expect(isToBlame([agent], short)).toBe(false);
-  expect(excessIn([agent], short, limits)).toBeNull();
+  expect(isCausingShortage([agent], short)).toBe(false);
+  expect(findViolation([agent], short, limits)).toBeNull();
 });
 
 test('a limit of its own applies even if the PC has enough memory', () => {
-  expect(excessIn([agent, program(2, 1, 4)], pc, { ...limits, memoryBytes: 3 * gib })).toEqual({
+  expect(findViolation([agent, program(2, 1, 4)], pc, { ...limits, memoryBytes: 3 * gib })).toEqual({
     pid: none + 2,
     why: 'program-2 was ended, which used 4.0 GiB of memory: all programs here may use 3.0 GiB together',
   });

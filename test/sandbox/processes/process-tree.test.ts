@@ -4,7 +4,7 @@ import type { ProcessInfo } from '../../../src/sandbox/processes/processes.ts';
 
 const [shell, agent, server] = [10, 20, 21];
 const living = (pid: number, fields: Partial<ProcessInfo> = {}): ProcessInfo => ({
-  ...{ pid, ppid: 1, group: pid, session: shell, started: `at ${pid}`, marked: false },
+  ...{ pid, ppid: 1, group: pid, session: shell, started: `at ${pid}`, isTagged: false },
   ...fields,
 });
 
@@ -15,7 +15,7 @@ function scans(...tables: readonly (readonly ProcessInfo[])[]): readonly (readon
   return tables.map(() => tree.scan());
 }
 
-const agentRuns = [living(shell), living(agent, { marked: true })];
+const agentRuns = [living(shell), living(agent, { isTagged: true })];
 const serverOf = (leader: number): ProcessInfo => living(server, { group: leader });
 
 test('what a member has left in its process group is found after its end', () => {

@@ -39,9 +39,9 @@ test('a process is found by the beginning of its mark, but not by a mark inside 
   await untilSeen(child);
   try {
     const find = (mark: string) => listProcesses(mark).find(({ pid }) => pid === child.pid);
-    expect(find('list-test.')).toMatchObject({ ppid: process.pid, marked: true });
-    expect(find('list-test.1')?.marked).toBe(true);
-    expect(find('list-test.2')?.marked).toBe(false);
+    expect(find('list-test.')).toMatchObject({ ppid: process.pid, isTagged: true });
+    expect(find('list-test.1')?.isTagged).toBe(true);
+    expect(find('list-test.2')?.isTagged).toBe(false);
   } finally {
     child.kill('SIGKILL');
     await once(child, 'exit');

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { scopeFor } from '../../../src/sandbox/limits/scope.ts';
+import { prepareSystemdScope } from '../../../src/sandbox/limits/scope.ts';
 import { useFolder } from '../../agents/support.ts';
 
 const folder = useFolder();
@@ -32,7 +32,7 @@ test.each([
   ['its own folder for sockets', { XDG_RUNTIME_DIR: "/tmp/of the 'agent'" }, "/tmp/of the 'agent'"],
   ['none', {}, 'unset'],
 ])('a command in a scope of systemd gets %s', async (_, own: Readonly<Record<string, string>>, seen) => {
-  const scope = await scopeFor(limits, own, groups);
+  const scope = await prepareSystemdScope(limits, own, groups);
   const [file = '', ...args] = scope?.line ?? [];
   const show = ['sh', '-c', `echo "\${XDG_RUNTIME_DIR-unset}" "$@"`, 'sh', 'a b', '$HOME'];
   const env = { PATH: process.env.PATH, ...own, ...scope?.env };
@@ -40,5 +40,5 @@ test.each([
 });
 
 test('the cgroup of all scopes is known, because that of one is gone when its command has ended', async () => {
-  expect((await scopeFor(limits, {}, groups))?.slice).toBe(slice);
+  expect((await prepareSystemdScope(limits, {}, groups))?.slice).toBe(slice);
 });

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
-import { MarkVariable } from '../../../src/sandbox/processes/processes.ts';
+import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import { whileSuspended } from '../../../src/sandbox/processes/suspend.ts';
 import { alive, useFolder } from '../../agents/support.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -20,7 +20,7 @@ test('all processes of a run are paused while its files are read, and resumed af
   const mark = `still.${randomUUID()}`;
   const child = spawn('/bin/bash', ['-c', script], {
     cwd: folder.path,
-    env: { PATH: process.env.PATH, [MarkVariable]: mark },
+    env: { PATH: process.env.PATH, [ProcessTagVariable]: mark },
   });
   const tree = new ProcessTree(mark);
   const counts = (): string => ['a', 'b'].map((name) => readFileSync(join(folder.path, name), 'utf8')).join();
@@ -70,7 +70,7 @@ const noVforks = process.platform !== 'linux' || noPython;
 async function inVfork(use: (parent: ChildProcess, tree: ProcessTree) => Promise<void>): Promise<void> {
   const mark = `still.${randomUUID()}`;
   execFileSync('mkfifo', [join(folder.path, 'pipe')]);
-  const env = { PATH: process.env.PATH, [MarkVariable]: mark };
+  const env = { PATH: process.env.PATH, [ProcessTagVariable]: mark };
   const parent = spawn('python3', ['-c', vforks], { cwd: folder.path, env, stdio: 'ignore' });
   const ended = once(parent, 'exit');
   const tree = new ProcessTree(mark);

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { Exit } from '../../../src/sandbox/processes/exit.ts';
+import type { CommandExit } from '../../../src/sandbox/processes/exit.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { listProcesses } from '../../../src/sandbox/processes/processes.ts';
 import {
-  dismissSupervisor,
   prepareSupervisor,
-  type Supervised,
+  type SupervisedProcess,
+  stopPreparedSupervisor,
   supervise,
 } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
@@ -22,7 +22,7 @@ import { waitFor } from '../../support/wait.ts';
 const folder = useFolder();
 let mark = '';
 let lines: string[] = [];
-let ended: Exit | null = null;
+let ended: CommandExit | null = null;
 
 beforeEach(() => {
   mark = `supervised.${randomUUID()}`;
@@ -42,7 +42,7 @@ const command = (script: string, more: { readonly stdin?: string } = {}) => ({
   ...more,
 });
 
-async function run(script: string, more?: { readonly stdin?: string }): Promise<Supervised> {
+async function run(script: string, more?: { readonly stdin?: string }): Promise<SupervisedProcess> {
   const supervised = await supervise(command(script, more), (line, stream) => lines.push(`${stream}: ${line}`));
   void supervised.done.then((exit) => {
     ended = exit;
@@ -97,7 +97,7 @@ describe('a command', () => {
     prepareSupervisor();
     await (await run('echo $PPID')).done;
     prepareSupervisor();
-    await dismissSupervisor();
+    await stopPreparedSupervisor();
     prepareSupervisor();
     const gone = await waitFor('a supervisor', () => supervisorsOf(process.pid)[0]);
     process.kill(gone, 'SIGKILL');

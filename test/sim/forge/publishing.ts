@@ -1,6 +1,6 @@
 import { judgePullTip, judgeTip } from '../../../src/agents/publish/tip.ts';
 import type { AgentReport, Job, PublishStep } from '../../../src/protocol/agent.ts';
-import { branchesOf, eventOf } from '../../../src/protocol/record.ts';
+import { candidateBranchesOf, eventIdOf } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { AgentHost } from '../agents.ts';
@@ -78,9 +78,9 @@ export class Publishing {
   constructor(parts: PublishingParts) {
     this.#parts = parts;
     const { task } = parts.job;
-    this.#event = eventOf(task.body, 'the only mesh');
+    this.#event = eventIdOf(task.body, 'the only mesh');
     this.#isFollowUp = task.body.source.type === 'pull';
-    this.#branches = branchesOf(task, this.#event);
+    this.#branches = candidateBranchesOf(task, this.#event);
     this.#branch = this.#branches[0];
   }
 

@@ -1,5 +1,11 @@
-import { type Aptitude, hasUnheard, type Job, type PublishStep, type StopReason } from '../../../src/protocol/agent.ts';
-import { type Repository, repositoryText, type Task } from '../../../src/protocol/record.ts';
+import {
+  hasUnacknowledgedNotes,
+  type Job,
+  type PublishStep,
+  type RepositoryFitness,
+  type StopReason,
+} from '../../../src/protocol/agent.ts';
+import { formatRepository, type Repository, type Task } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
@@ -127,14 +133,15 @@ export class Workers implements VirtualAgents {
     this.#wire.killed(peer);
   }
 
-  aptitude(peer: string, repository: Repository): Aptitude {
-    return { noAccess: null, warm: this.#random.fork(`warm ${peer} ${repositoryText(repository)}`).chance(0.5) };
+  aptitude(peer: string, repository: Repository): RepositoryFitness {
+    return { noAccess: null, warm: this.#random.fork(`warm ${peer} ${formatRepository(repository)}`).chance(0.5) };
   }
 
   /** Some PCs lack what a repository's tests need. */
   #canTest(peer: string, { body }: Task): boolean {
     return (
-      this.#traits.refusals === 0 || !this.#random.fork(`tests ${peer} ${repositoryText(body.repository)}`).chance(0.15)
+      this.#traits.refusals === 0 ||
+      !this.#random.fork(`tests ${peer} ${formatRepository(body.repository)}`).chance(0.15)
     );
   }
 
@@ -196,7 +203,7 @@ export class Workers implements VirtualAgents {
     host.wentOn(job.run, checkpoint.blob);
     work.share = share;
     work.savedShare = share;
-    return checkpoint.finished && checkpoint.base === baseOf(work) && !hasUnheard(job);
+    return checkpoint.finished && checkpoint.base === baseOf(work) && !hasUnacknowledgedNotes(job);
   }
 
   *#work(work: RunningAttempt, workMs: number, random: Random, untilShare: number): Waiting<void> {

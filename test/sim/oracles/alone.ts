@@ -1,4 +1,4 @@
-import { originOf } from '../../../src/protocol/generation.ts';
+import { originGenerationOf } from '../../../src/protocol/generation.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
@@ -41,7 +41,7 @@ export class TakenOverAlone implements Observer {
         if (observation.command.type === 'adopt') this.#adopted.add(observation.command.task);
         return;
       case 'record':
-        return this.#note(observation.peer, observation.task.id, originOf(observation.task).electorate);
+        return this.#note(observation.peer, observation.task.id, originGenerationOf(observation.task).electorate);
       case 'generation':
         this.#judge(observation);
         return this.#note(observation.peer, observation.task, observation.generation.electorate);

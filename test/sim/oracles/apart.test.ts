@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, succeed } from '../../../src/protocol/state.ts';
+import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import type { Observation } from '../observation.ts';
 import { accepts, found, generation, names, recorded, starts, task, versionOf } from './histories.ts';
 
@@ -22,7 +22,7 @@ describe('I14 (a worker does not lead its own task)', () => {
   });
 
   it('does not count a worker of one copy that leads the other', () => {
-    const initial = succeed(initialState, generation(names, { forced: true }));
+    const initial = enterGeneration(initialState, generation(names, { forced: true }));
     const copy = accepts('alpha', versionOf(1, 0), initial, { initial });
     expect(found(recorded(), ...up, leads, copy, ...works)).not.toContain('I14');
   });

@@ -1,4 +1,4 @@
-import { compareGenerations, type Generation, originOf } from '../../../src/protocol/generation.ts';
+import { compareGenerations, type Generation, originGenerationOf } from '../../../src/protocol/generation.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observation.ts';
 import type { Electorates, IdOf, Report } from './oracle.ts';
@@ -39,7 +39,7 @@ export class LeadersApart implements Observer {
     this.#judge(observation.at);
     switch (observation.type) {
       case 'record':
-        return this.#onGeneration(observation.task.id, originOf(observation.task));
+        return this.#onGeneration(observation.task.id, originGenerationOf(observation.task));
       case 'generation':
         return this.#onGeneration(observation.task, observation.generation);
       case 'lease':

@@ -1,9 +1,9 @@
 import { majorityOf } from '../../../src/election/majority.ts';
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
-import { isNewer } from '../../../src/protocol/checkpoint.ts';
+import { isNewerCheckpoint } from '../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../src/protocol/generation.ts';
 import type { Task } from '../../../src/protocol/record.ts';
-import { type AttemptRecord, Attempts } from '../../../src/protocol/state.ts';
+import { AttemptLimits, type AttemptRecord } from '../../../src/protocol/state.ts';
 import type { BlobId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
 import { peerIdOf } from '../world.ts';
@@ -47,14 +47,15 @@ export class NewestCheckpoint implements Observer {
     const checkpoint = saved?.task === task.id ? saved.checkpoint : null;
     const name = `attempt ${attempt} of ${peer}`;
     const missed = states.find(
-      (state) => state.attemptsStarted < attempt && state.checkpoint !== null && isNewer(state.checkpoint, checkpoint),
+      (state) =>
+        state.attemptsStarted < attempt && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
     );
     // After a fork, each copy of a task has its own checkpoints.
     if (missed !== undefined && !this.#electorates.mayFork(task.id))
       return `${name} continues from ${checkpoint?.blob.slice(-6) ?? 'nothing'}, not from ${missed.checkpoint?.blob.slice(-6)}`;
     const assigned = states.find(({ attemptsStarted }) => attemptsStarted === attempt);
     const lapses = assigned === undefined ? 0 : lapsesInRow(assigned.attempts);
-    if (lapses >= Attempts.maxLapses) return `${name} starts after ${lapses} lapses in a row`;
+    if (lapses >= AttemptLimits.maxLapses) return `${name} starts after ${lapses} lapses in a row`;
     if (saved !== null && !this.#wasWithMajority(saved))
       return `${name} continues from ${saved.checkpoint.blob.slice(-6)}, which no majority ever had`;
     return null;

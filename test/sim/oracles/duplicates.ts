@@ -1,4 +1,4 @@
-import type { End } from '../../../src/protocol/state.ts';
+import type { TerminalPhase } from '../../../src/protocol/state.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
 import type { Report } from './oracle.ts';
@@ -33,7 +33,7 @@ export class DuplicatesEnd implements Observer {
     }
   }
 
-  #onEnd(task: TaskId, end: End): void {
+  #onEnd(task: TaskId, end: TerminalPhase): void {
     if (end.name !== 'cancelled' || end.duplicateOf === null) return void this.#ended.add(task);
     const winners = this.#winners.get(task) ?? new Set();
     this.#winners.set(task, winners.add(end.duplicateOf));

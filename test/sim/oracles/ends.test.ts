@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { cancel, endAttempt, initialState, succeed, type TaskState } from '../../../src/protocol/state.ts';
+import { cancel, endAttempt, enterGeneration, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Observation } from '../observation.ts';
 import { accepts, assignedTo, commits, doneWith, found, generation, recorded, task, versionOf } from './histories.ts';
@@ -47,7 +47,7 @@ describe('I8 (what a person was told stays true)', () => {
   });
 
   it('lets a result replace another end if the task was forced to continue, but nothing may replace a result', () => {
-    const initial = succeed(initialState, generation(['alpha'], { forced: true }));
+    const initial = enterGeneration(initialState, generation(['alpha'], { forced: true }));
     const forced = accepts('alpha', versionOf(1, 0), initial, { initial });
     const end = doneWith(commits[0]);
     expect(found(recorded(), forced, shown('alpha', cancelled), shown('beta', end))).toEqual([]);

@@ -1,6 +1,6 @@
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type RunId, taskOfRun } from '../../../src/protocol/values/ids.ts';
-import { addUsd, leftUsd } from '../../../src/protocol/values/money.ts';
+import { addUsd, remainingUsd } from '../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
 import type { Report } from './oracle.ts';
 
@@ -97,7 +97,7 @@ export class WithinFunds implements Observer {
     const why = whyEmpty(known, job.agent ?? '', started);
     if (why !== null) return wrong(`and was told: ${why}`);
     if (dailyUsd === null) return;
-    const left = leftUsd(dailyUsd, known.spent.get(day) ?? 0);
+    const left = remainingUsd(dailyUsd, known.spent.get(day) ?? 0);
     if (job.spendableUsd === null || job.spendableUsd > left)
       wrong(`which may spend ${job.spendableUsd}, and ${left} is left of the day`);
   }

@@ -1,5 +1,5 @@
 import { originId } from '../../../src/protocol/generation.ts';
-import { branchOf, repositoryText, type Task } from '../../../src/protocol/record.ts';
+import { formatRepository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observation.ts';
 
@@ -54,5 +54,5 @@ export const generationOfRegister = (register: Extract<Observation, { type: 'reg
   register.initial?.generation?.id ?? originId;
 
 /** A branch in the task's repository. The default is the one that its result gets if nobody else uses it. */
-export const placeOf = (task: Pick<Task, 'id' | 'body'>, branch: string = branchOf(task)): string =>
-  `${repositoryText(task.body.repository)}:${branch}`;
+export const placeOf = (task: Pick<Task, 'id' | 'body'>, branch: string = resultBranchOf(task)): string =>
+  `${formatRepository(task.body.repository)}:${branch}`;

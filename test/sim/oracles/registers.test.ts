@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, seal, startPublishing, succeed, type TaskState } from '../../../src/protocol/state.ts';
+import { enterGeneration, initialState, seal, startPublishing, type TaskState } from '../../../src/protocol/state.ts';
 import type { Observation } from '../observation.ts';
 import {
   accepts,
@@ -36,7 +36,7 @@ describe('I1 (one leader at a time)', () => {
   });
 
   it('is not guaranteed if a generation was forced', () => {
-    const next = succeed(initialState, generation(['alpha'], { forced: true }));
+    const next = enterGeneration(initialState, generation(['alpha'], { forced: true }));
     const installed: Observation = {
       at: 2,
       peer: 'alpha',
@@ -108,7 +108,7 @@ describe('I2 (committed versions only grow)', () => {
   it('is violated by a generation that is installed before its seal is committed', () => {
     const next = generation(names);
     const sealed = seal(assigned, next);
-    const initial = succeed(assigned, next);
+    const initial = enterGeneration(assigned, next);
     const written = [accepts('alpha', versionOf(1, 1), sealed)];
     const installed = accepts('gamma', versionOf(1, 0, 'gamma'), initial, { initial });
     expect(found(recorded(), ...written, installed)).toEqual(['I2']);

@@ -1,14 +1,14 @@
 import { majorityOf } from '../../../src/election/majority.ts';
 import { compareVersions, describeVersion, type Version } from '../../../src/protocol/ballot.ts';
-import { isNewer } from '../../../src/protocol/checkpoint.ts';
+import { isNewerCheckpoint } from '../../../src/protocol/checkpoint.ts';
 import { originId } from '../../../src/protocol/generation.ts';
-import type { Accepted } from '../../../src/protocol/messages.ts';
+import type { AcceptedValue } from '../../../src/protocol/messages.ts';
 import { isTerminal, type TaskState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
 import { type Electorates, generationOfRegister, type Report } from './oracle.ts';
 
-interface Written extends Accepted {
+interface Written extends AcceptedValue {
   readonly holders: Set<string>;
   committed: boolean;
 }
@@ -23,7 +23,7 @@ interface Book {
   /** The versions at which each value was written. Values are passed by reference here. */
   readonly versionsOf: Map<TaskState, Version[]>;
   /** The first version of each committed value, newest last. */
-  readonly committed: Accepted[];
+  readonly committed: AcceptedValue[];
 }
 
 const keptVersions = 64;
@@ -80,7 +80,7 @@ export class GrowingRegisters implements Observer {
     this.#note(book, accepted, observation);
   }
 
-  #note(book: Book, accepted: Accepted, observation: ObservationOf<'register'>): void {
+  #note(book: Book, accepted: AcceptedValue, observation: ObservationOf<'register'>): void {
     const name = describeVersion(accepted.valueVersion);
     const known = book.written.get(name);
     const written: Written = known ?? { ...accepted, holders: new Set(), committed: false };
@@ -97,7 +97,11 @@ export class GrowingRegisters implements Observer {
   }
 
   /** P3: the value with which a new ballot starts must be as new as everything committed before it. */
-  #noteOrigin(book: Book, { version, valueVersion, value }: Accepted, observation: ObservationOf<'register'>): void {
+  #noteOrigin(
+    book: Book,
+    { version, valueVersion, value }: AcceptedValue,
+    observation: ObservationOf<'register'>,
+  ): void {
     const versions = book.versionsOf.get(value) ?? [];
     if (version.seq === 0) {
       const base = versions.filter((one) => compareVersions(one, version) < 0).at(-1);
@@ -113,7 +117,7 @@ export class GrowingRegisters implements Observer {
       book.versionsOf.set(value, [...versions, valueVersion].sort(compareVersions));
   }
 
-  #commit(book: Book, accepted: Accepted, observation: ObservationOf<'register'>): void {
+  #commit(book: Book, accepted: AcceptedValue, observation: ObservationOf<'register'>): void {
     const latest = book.committed.at(-1);
     for (const name of [...book.written.keys()].slice(0, -keptVersions)) book.written.delete(name);
     if (latest !== undefined && compareVersions(accepted.valueVersion, latest.valueVersion) <= 0) return;
@@ -163,9 +167,9 @@ function lostSince(before: TaskState, after: TaskState): string | null {
   for (const field of ['attemptsStarted', 'furthest', 'failures', 'spentUsd'] as const)
     if (after[field] < before[field]) return `lost ${field} ${before[field]}, now ${after[field]}`;
   const { checkpoint } = before;
-  if (checkpoint !== null && (after.checkpoint === null || isNewer(checkpoint, after.checkpoint)))
+  if (checkpoint !== null && (after.checkpoint === null || isNewerCheckpoint(checkpoint, after.checkpoint)))
     return `lost the checkpoint ${checkpoint.attempt}.${checkpoint.number}`;
-  const hasSaved = after.checkpoint !== null && isNewer(after.checkpoint, checkpoint);
+  const hasSaved = after.checkpoint !== null && isNewerCheckpoint(after.checkpoint, checkpoint);
   if (after.lapses < before.lapses && !hasSaved) return `lost lapses ${before.lapses}, now ${after.lapses}`;
   return null;
 }

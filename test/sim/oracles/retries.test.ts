@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint, SavedWork } from '../../../src/protocol/checkpoint.ts';
 import { draftOf, signTask, type Task } from '../../../src/protocol/record.ts';
-import { endAttempt, initialState, saveCheckpoint, succeed } from '../../../src/protocol/state.ts';
+import { endAttempt, enterGeneration, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type BlobId, type CommandId, runIdOf, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Observation } from '../observation.ts';
@@ -82,7 +82,7 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
 
   it('allows a retry to continue from a forked task, although its failed duplicate has saved work too', () => {
     const duplicate = signTask({ ...task.body, createdAt: wallMs(2) }, () => new Uint8Array(64));
-    const initial = succeed(initialState, generation(['alpha'], { forced: true }));
+    const initial = enterGeneration(initialState, generation(['alpha'], { forced: true }));
     const forked = accepts('alpha', versionOf(1, 0), initial, { of: duplicate.id, initial });
     const other = { ...checkpoint, blob: '2'.repeat(64) as BlobId };
     const otherEnded: Observation = { ...ended, task: duplicate.id, state: { ...state, checkpoint: other } };

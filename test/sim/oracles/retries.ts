@@ -1,7 +1,7 @@
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../src/protocol/generation.ts';
 import type { Task } from '../../../src/protocol/record.ts';
-import { endOf, type TaskState } from '../../../src/protocol/state.ts';
+import { type TaskState, terminalPhaseOf } from '../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../observation.ts';
@@ -57,7 +57,7 @@ export class KeptForRetries implements Observer {
   #onEnd({ peer, task: id, state }: ObservationOf<'told-end'>): void {
     this.#shown.set(peer, (this.#shown.get(peer) ?? new Set()).add(id));
     const task = this.#tasks.get(id);
-    const end = endOf(state);
+    const end = terminalPhaseOf(state);
     if (task === undefined || end === null) return;
     const { key, round } = task.body;
     if (end.name === 'failed') this.#failed.set(id, state);

@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { programIn } from '../../../src/sandbox/processes/search-path.ts';
+import { findExecutable } from '../../../src/sandbox/processes/search-path.ts';
 import { freePort } from '../free-port.ts';
 import { waitFor } from '../wait.ts';
 import { type Script, scriptedModel } from './scripted-model.ts';
 
 /** llama.cpp's server, or null if this PC does not have it. */
-export const llamaServer = await programIn((process.env.PATH ?? '').split(delimiter), 'llama-server');
+export const llamaServer = await findExecutable((process.env.PATH ?? '').split(delimiter), 'llama-server');
 
 interface Options extends Script {
   /** In tokens. */

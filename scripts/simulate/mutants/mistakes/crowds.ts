@@ -9,8 +9,8 @@ export const crowdMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/open-tasks.ts',
-        find: 'return this.#countOf(submitter) + beingAdded < this.#most;',
-        replace: 'return beingAdded < this.#most;',
+        find: 'return this.#countOf(submitter) + pendingCount < this.#maxOpen;',
+        replace: 'return pendingCount < this.#maxOpen;',
       },
     ],
   },

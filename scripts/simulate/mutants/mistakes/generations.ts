@@ -22,10 +22,10 @@ export const generationMutants: readonly Mutant[] = [
     mistake: 'M1: the leader leads until its seal is acknowledged, instead of stopping before it sends the seal',
     breaks: ['I1', 'I9'],
     edits: [
-      proposer("    this.#phase = 'sealing';\n    this.#held = null;\n", "    this.#phase = 'sealing';\n"),
+      proposer("    this.#phase = 'sealing';\n    this.#leaseDeadline = null;\n", "    this.#phase = 'sealing';\n"),
       proposer(
-        "    return this.#phase === 'leading' && this.#held",
-        "    if (this.#phase === 'sealing') return this.#held !== null;\n    return this.#phase === 'leading' && this.#held",
+        '  isLeader(now: Now): boolean {\n',
+        "  isLeader(now: Now): boolean {\n    if (this.#phase === 'sealing') return this.#leaseDeadline !== null;\n",
       ),
     ],
   },
@@ -35,8 +35,8 @@ export const generationMutants: readonly Mutant[] = [
     breaks: ['I1', 'I2'],
     edits: [
       proposer(
-        'if (sent.acks.size !== majorityOf(this.#register.electors.length)) return nothing;',
-        "if (sent.acks.size !== (this.#phase === 'sealing' ? 1 : majorityOf(this.#register.electors.length))) return nothing;",
+        'if (lastWrite.acks.size !== majorityOf(this.#register.electors.length)) return noEvent;',
+        "if (lastWrite.acks.size !== (this.#phase === 'sealing' ? 1 : majorityOf(this.#register.electors.length))) return noEvent;",
       ),
     ],
   },
@@ -47,21 +47,11 @@ export const generationMutants: readonly Mutant[] = [
     edits: [
       registers(
         "      step.send(from, { type: 'need-install', task, generation });\n",
-        `      const self = this as unknown as { early: Map<string, Register> | undefined };
-      self.early ??= new Map();
-      const early = self.early.get(generation) ?? {
-        task,
-        generation: { number: 1, id: generation, electorate: [], forced: false },
-        initial: initialState,
-        acceptor: newAcceptor,
-      };
-      self.early.set(generation, early);
-      return early;
-`,
+        '      const self = this as unknown as { early: Map<string, Register> | undefined };\n      self.early ??= new Map();\n      const early = self.early.get(generation) ?? {\n        task,\n        generation: { number: 1, id: generation, electorate: [], forced: false },\n        initial: initialState,\n        acceptor: initialAcceptorState,\n      };\n      self.early.set(generation, early);\n      return early;\n',
       ),
       registers(
-        '    if (durable) step.persist(recordOf(register));',
-        '    if (durable && register.generation.electorate.length > 0) step.persist(recordOf(register));',
+        '    if (durable) step.persist(toDurableRecord(register));',
+        '    if (durable && register.generation.electorate.length > 0) step.persist(toDurableRecord(register));',
       ),
     ],
   },
@@ -72,8 +62,8 @@ export const generationMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/core.ts',
-        find: 'membership.down(input.peer, input.hasEnded, step);',
-        replace: 'membership.down(input.peer, true, step);',
+        find: 'membership.onPeerDown(input.peer, input.hasEnded, step);',
+        replace: 'membership.onPeerDown(input.peer, true, step);',
       },
     ],
   },

@@ -16,8 +16,11 @@ export const leaseMutants: readonly Mutant[] = [
     mistake: 'P1, P4: the deadline is counted from the majority of acks, not from before the messages were sent',
     breaks: ['I1', 'I2', 'I9'],
     edits: [
-      proposer('    if (!this.#inTime(now)) return nothing;\n\n    const won', '    const won'),
-      proposer('    this.#held = this.#inFlight;\n', '    this.#held = this.#deadline(now);\n'),
+      proposer('    if (!this.#isInTime(now)) return noEvent;\n\n    const won', '    const won'),
+      proposer(
+        '    this.#leaseDeadline = this.#inFlightDeadline;\n',
+        '    this.#leaseDeadline = this.#newDeadline(now);\n',
+      ),
     ],
   },
   {
@@ -27,12 +30,12 @@ export const leaseMutants: readonly Mutant[] = [
     breaks: ['I1', 'I2', 'I9'],
     edits: [
       proposer(
-        'seq: version.seq + 1 };\n    this.#inFlight = this.#deadline(now);',
-        'seq: version.seq + 1 };\n    this.#inFlight = this.#deadline(now);\n    this.#held = this.#inFlight;',
+        'seq: version.seq + 1 };\n    this.#inFlightDeadline = this.#newDeadline(now);',
+        'seq: version.seq + 1 };\n    this.#inFlightDeadline = this.#newDeadline(now);\n    this.#leaseDeadline = this.#inFlightDeadline;',
       ),
       proposer(
-        'this.#register.electors.length);\n    this.#inFlight = this.#deadline(now);',
-        'this.#register.electors.length);\n    this.#inFlight = this.#deadline(now);\n    this.#held = this.#inFlight;',
+        'this.#register.electors.length);\n    this.#inFlightDeadline = this.#newDeadline(now);',
+        'this.#register.electors.length);\n    this.#inFlightDeadline = this.#newDeadline(now);\n    this.#leaseDeadline = this.#inFlightDeadline;',
       ),
     ],
   },
@@ -49,7 +52,7 @@ export const leaseMutants: readonly Mutant[] = [
     breaks: ['I1', 'I2', 'I9'],
     edits: [
       proposer(
-        "return this.#phase === 'leading' && this.#held !== null && this.#holds(this.#held, now);",
+        "return (\n      this.#phase === 'leading' && this.#leaseDeadline !== null && this.#isBeforeDeadline(this.#leaseDeadline, now)\n    );",
         "return this.#phase === 'leading';",
       ),
     ],
@@ -81,8 +84,8 @@ export const leaseMutants: readonly Mutant[] = [
       monotonicOnly,
       {
         file: 'src/peer/sleep.ts',
-        find: 'return lostMs < noticeableMs ? 0 : lostMs;',
-        replace: 'return 0 * lostMs;',
+        find: 'return jumpMs < minSleepMs ? 0 : jumpMs;',
+        replace: 'return 0 * jumpMs;',
       },
     ],
   },

@@ -23,7 +23,7 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/mesh/members.ts',
-        find: "      step.send(peer, { type: 'members', ...this.forPeer(peer), reply: false });",
+        find: "      step.send(peer, { type: 'members', ...this.payloadFor(peer), reply: false });",
         replace: '      void peer;',
       },
       {
@@ -45,7 +45,7 @@ export const memberMutants: readonly Mutant[] = [
     mistake: 'M2: a peer accepts whom a removed or unknown PC has admitted',
     breaks: ['I21'],
     profile: 'members',
-    edits: [{ file: list, find: 'if (!isTrusted(one.body.edit.by)) continue;', replace: '' }],
+    edits: [{ file: list, find: 'if (!isTrusted(entry.body.edit.by)) continue;', replace: '' }],
   },
   {
     id: 'late-removal-voids',
@@ -55,7 +55,7 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: list,
-        find: 'if (outAt.get(side)?.has(edit.by)) {',
+        find: 'if (removedAuthors.get(side)?.has(edit.by)) {',
         replace: 'if (other.members.get(edit.by)?.body.isMember === false) {',
       },
     ],
@@ -68,8 +68,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/mesh/known-peers.ts',
-        find: 'if (before === undefined) step.persist(record);',
-        replace: 'if (before === undefined) step.persistLazily(record);',
+        find: 'if (previous === undefined) step.persist(record);',
+        replace: 'if (previous === undefined) step.persistLazily(record);',
       },
     ],
   },

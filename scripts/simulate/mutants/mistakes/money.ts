@@ -9,7 +9,12 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'bids-without-funds',
     mistake: 'Quota: a peer without quota or daily budget keeps taking work',
     breaks: ['I11'],
-    edits: [funds('later(this.#limit(agent, now), agent.reserved(now)) ?? (', 'agent.reserved(now) ?? (')],
+    edits: [
+      funds(
+        'longerLimit(this.#hardLimit(agent, now), agent.activeReservation(now)) ??\n      (',
+        'agent.activeReservation(now) ?? (',
+      ),
+    ],
   },
   {
     id: 'first-agent-only',
@@ -17,8 +22,8 @@ export const moneyMutants: readonly Mutant[] = [
     breaks: ['I11'],
     edits: [
       funds(
-        'const agent = this.#next(step.wallMs);\n    if (agent !== undefined) this.#agentOf',
-        'const agent = this.#agents[0];\n    if (agent !== undefined) this.#agentOf',
+        'const agent = this.#chooseAgent(step.wallMs);\n    if (agent !== undefined) this.#agentByRun',
+        'const agent = this.#agents[0];\n    if (agent !== undefined) this.#agentByRun',
       ),
     ],
   },
@@ -29,7 +34,7 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/core.ts',
-        find: '    worker.handOver(step);\n',
+        find: '    worker.handOverExhausted(step);\n',
         replace: '',
       },
     ],
@@ -38,7 +43,7 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'spend-counted-twice',
     mistake: 'Spend: each report adds its total, not the increase since the last report',
     breaks: ['I12'],
-    edits: [spending('this.add(total - before, step);', 'this.add(total, step);')],
+    edits: [spending('this.add(total - previous, step);', 'this.add(total, step);')],
   },
   {
     id: 'spend-not-durable',
@@ -53,13 +58,13 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/leader/leadership.ts',
-        find: '    if (this.#givesUp(state, step)) return;\n',
+        find: '    if (this.#tryFailOverBudget(state, step)) return;\n',
         replace: '',
       },
       {
         file: 'src/peer/core/leader/supervision.ts',
-        find: 'isTerminal(ended) || outOfBudgetReason(ended, seat.task.body) !== null',
-        replace: 'isTerminal(ended)',
+        find: 'isTerminal(endedState) || outOfBudgetReason(endedState, seat.task.body) !== null',
+        replace: 'isTerminal(endedState)',
       },
     ],
   },

@@ -9,7 +9,7 @@ export const noteMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/leader/notes.ts',
-        find: 'if (unheard.some(({ key }) => key === note.key)) continue;',
+        find: 'if (unacknowledged.some(({ key }) => key === note.key)) continue;',
         replace: '',
       },
     ],

@@ -24,7 +24,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/bidder.ts',
-        find: '1 / (1 + others.filter((other) => seemsAble(other, body)).length)',
+        find: '1 / (1 + otherPeers.filter((other) => seemsCapable(other, body)).length)',
         replace: '1 / 1_000',
       },
     ],
@@ -36,7 +36,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/leader/leadership.ts',
-        find: '    if (!this.#proposer.writing && this.#hasAssignedItself()) return this.#tenure.handOver(step);\n',
+        find: '    if (!this.#proposer.isWriting && this.#shouldHandOverLease()) return this.#tenure.handOver(step);\n',
         replace: '',
       },
     ],
@@ -48,7 +48,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/leader/auctions.ts',
-        find: 'worker === untold?.worker && startedAt === untold.startedAt',
+        find: 'worker === unsentAssignment?.worker && startedAt === unsentAssignment.startedAt',
         replace: 'worker !== "" && startedAt !== null',
       },
     ],

@@ -8,7 +8,7 @@ export const pruningMutants: readonly Mutant[] = [
     id: 'pruned-without-trace',
     mistake: 'Pruning: a task is forgotten together with its result',
     breaks: ['I4', 'I8'],
-    edits: [pruning('    if (tombstone !== null) this.#parts.catalogue.tombstones.add(tombstone, step);\n', '')],
+    edits: [pruning('    if (tombstone !== null) this.#deps.catalogue.tombstones.add(tombstone, step);\n', '')],
   },
   {
     id: 'continuable-pruned',
@@ -17,8 +17,8 @@ export const pruningMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/surplus.ts',
-        find: 'others.filter(isContinuable).slice(0, Limits.endedTasks)',
-        replace: 'others.filter(isContinuable).slice(0, 0)',
+        find: 'older.filter(isContinuable).slice(0, Limits.endedTasks)',
+        replace: 'older.filter(isContinuable).slice(0, 0)',
       },
     ],
   },
@@ -29,8 +29,8 @@ export const pruningMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const pruned = this.#catalogue.tombstones.latest(draft.key);',
-        replace: 'const pruned = this.#catalogue.tombstones.latest("");',
+        find: 'const tombstone = this.#catalogue.tombstones.latest(draft.key);',
+        replace: 'const tombstone = this.#catalogue.tombstones.latest("");',
       },
     ],
   },
@@ -39,7 +39,10 @@ export const pruningMutants: readonly Mutant[] = [
     mistake: 'Pruning: a peer that knows a task as open continues it despite a tombstone',
     breaks: ['I5'],
     edits: [
-      pruning('    if (entry !== undefined) this.#forget(entry, step);\n', '    if (entry !== undefined) return;\n'),
+      pruning(
+        '    if (entry !== undefined) this.#deleteTask(entry, step);\n',
+        '    if (entry !== undefined) return;\n',
+      ),
     ],
   },
 ];

@@ -25,38 +25,20 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I9'],
     edits: [
       leaders(
-        'const leadership = this.#leading(message.task, step);',
+        'const leadership = this.#activeLeadership(message.task, step);',
         'const leadership = this.#candidacies.get(message.task)?.leadership ?? null;',
       ),
       leaders(
-        '    if (!candidacy.proposer.isLeader(step.now)) return this.#lost(task, candidacy, step);\n',
-        `    if (!candidacy.proposer.isLeader(step.now)) {
-      const late = candidacy as { since?: number | undefined };
-      late.since ??= step.monoMs;
-      const isOver = step.monoMs - late.since > 60_000;
-      if (!isOver) return step.setTimer({ type: 'renew', task, ballot }, this.#parts.config.timing.renewEveryMs);
-      late.since = undefined;
-      return this.#lost(task, candidacy, step);
-    }
-`,
+        '    if (!candidacy.proposer.isLeader(step.now)) return this.#onBallotLost(task, candidacy, step);\n',
+        "    if (!candidacy.proposer.isLeader(step.now)) {\n      const late = candidacy as { since?: number | undefined };\n      late.since ??= step.monoMs;\n      const isOver = step.monoMs - late.since > 60_000;\n      if (!isOver) return step.setTimer({ type: 'renew', task, ballot }, this.#deps.config.timing.renewIntervalMs);\n      late.since = undefined;\n      return this.#onBallotLost(task, candidacy, step);\n    }\n",
       ),
       leadership(
-        '    if (!this.#proposer.isLeader(step.now) || this.#proposer.writing || this.#proposer.committed === null) return;\n    const state = this.#proposer.committed.value;\n',
-        `    if (this.#proposer.writing || this.#proposer.committed === null) return;
-    const state = this.#proposer.committed.value;
-    if (!this.#proposer.isLeader(step.now)) return this.#supervision.grantLate(state, activePhase(state), step);
-`,
+        '    if (!this.#proposer.isLeader(step.now) || this.#proposer.isWriting || this.#proposer.committed === null) return;\n    const state = this.#proposer.committed.value;\n',
+        '    if (this.#proposer.isWriting || this.#proposer.committed === null) return;\n    const state = this.#proposer.committed.value;\n    if (!this.#proposer.isLeader(step.now)) return this.#supervision.grantLate(state, activePhase(state), step);\n',
       ),
       supervision(
-        '  #wakeAtLapse(step: Step): void {\n',
-        `  grantLate(state: TaskState, active: ActivePhase | null, step: Step): void {
-    const asked = this.#request;
-    if (asked === null || active?.attempt !== asked.attempt) return;
-    this.#consider(asked, { ...state, publication: asked }, { ...active, name: 'publishing' }, step);
-  }
-
-  #wakeAtLapse(step: Step): void {
-`,
+        '  #scheduleLapseCheck(step: Step): void {\n',
+        "  grantLate(state: TaskState, active: ActivePhase | null, step: Step): void {\n    const publishRequest = this.#publishRequest;\n    if (publishRequest === null || active?.attempt !== publishRequest.attempt) return;\n    this.#handlePublishRequest(publishRequest, { ...state, publication: publishRequest }, { ...active, nameOf: 'publishing' }, step);\n  }\n\n  #scheduleLapseCheck(step: Step): void {\n",
       ),
     ],
   },
@@ -67,7 +49,7 @@ export const publishingMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/reporter.ts',
-        find: 'this.#config.timing.grantUseShare - passedMs(sentAt, step.now);',
+        find: 'this.#config.timing.grantUseShare - elapsedMs(sentAt, step.now);',
         replace: 'this.#config.timing.grantUseShare;',
       },
     ],
@@ -123,7 +105,7 @@ export const publishingMutants: readonly Mutant[] = [
     mistake: 'Fence: the work of a duplicate counts as that of another mesh, so a second branch is used beside it',
     breaks: ['I3'],
     edits: [
-      tip("made.event === own.event ? 'duplicate' : 'others'", "'others'"),
+      tip("owningCommit.event === work.event ? 'duplicate' : 'others'", "'others'"),
       { file: 'test/sim/forge/forge.ts', find: ' || at?.event === event', replace: '' },
     ],
   },
@@ -135,7 +117,7 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I3'],
     edits: [
       tip(
-        "return tip.commit === own.start ? { type: 'push', expectedTip: own.start } : { type: 'moved' };",
+        "return tip.commit === work.start ? { type: 'push', expectedTip: work.start } : { type: 'moved' };",
         "return { type: 'push', expectedTip: tip.commit };",
       ),
       publisher(
@@ -149,7 +131,7 @@ export const publishingMutants: readonly Mutant[] = [
     mistake: 'Fence: a follow-up does not look whether a commit of the pull request already answers its event',
     breaks: ['I3'],
     edits: [
-      tip(' || (tip.event !== null && tip.event === own.event)', ''),
+      tip(' || (tip.event !== null && tip.event === work.event)', ''),
       publisher('tip.event === this.#event :', 'false :'),
       publisher('if (answer !== null)', 'if (false)'),
     ],

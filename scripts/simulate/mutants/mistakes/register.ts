@@ -19,12 +19,8 @@ const registers = (find: string, replace: string): Edit => ({
  */
 const numbersInMemory: readonly Edit[] = [
   leaders(
-    '    candidacy.proposer.noteNumber(Math.max(promised?.number ?? 0, lease?.ballot.number ?? 0));\n',
-    `    const memory = this as unknown as { numbers: Map<string, number> | undefined };
-    memory.numbers ??= new Map();
-    const name = task + register.generation.id;
-    candidacy.proposer.noteNumber(memory.numbers.get(name) ?? 0);
-`,
+    '    candidacy.proposer.observeBallotNumber(Math.max(promised?.number ?? 0, lease?.ballot.number ?? 0));\n',
+    '    const memory = this as unknown as { numbers: Map<string, number> | undefined };\n    memory.numbers ??= new Map();\n    const name = task + register.generation.id;\n    candidacy.proposer.observeBallotNumber(memory.numbers.get(name) ?? 0);\n',
   ),
   leaders(
     '    const { ballot } = candidacy.proposer;\n    const seat',
@@ -51,7 +47,7 @@ export const registerMutants: readonly Mutant[] = [
     id: 'acks-by-message',
     mistake: 'P4: acks are counted, not the electors that sent them',
     breaks: ['I1', 'I2', 'I6', 'I9'],
-    edits: [proposer('sent.acks.add(from);', 'sent.acks.add((from + sent.acks.size) as PeerId);')],
+    edits: [proposer('lastWrite.acks.add(from);', 'lastWrite.acks.add((from + lastWrite.acks.size) as PeerId);')],
   },
   {
     id: 'value-dropped',
@@ -82,8 +78,8 @@ export const registerMutants: readonly Mutant[] = [
     breaks: ['I1', 'I2', 'I6'],
     edits: [
       registers(
-        '    if (durable) step.persist(recordOf(register));',
-        '    if (durable) step.persistLazily(recordOf(register));',
+        '    if (durable) step.persist(toDurableRecord(register));',
+        '    if (durable) step.persistLazily(toDurableRecord(register));',
       ),
     ],
   },
@@ -91,7 +87,9 @@ export const registerMutants: readonly Mutant[] = [
     id: 'write-as-renewal',
     mistake: 'A2: an elector writes no value of a ballot to its disk but the first, as if all others were renewals',
     breaks: ['I1', 'I2', 'I6'],
-    edits: [acceptor('    sameVersion(state.accepted.valueVersion, valueVersion);\n', '    valueVersion !== null;\n')],
+    edits: [
+      acceptor('    isSameVersion(state.accepted.valueVersion, valueVersion);\n', '    valueVersion !== null;\n'),
+    ],
   },
   {
     id: 'committed-unchecked',
@@ -100,7 +98,7 @@ export const registerMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/news.ts',
-        find: 'if (accepted === null || !sameVersion(accepted.valueVersion, version))',
+        find: 'if (accepted === null || !isSameVersion(accepted.valueVersion, version))',
         replace: 'if (accepted === null)',
       },
     ],
@@ -111,7 +109,7 @@ export const registerMutants: readonly Mutant[] = [
       'P5: a write, or the renewal that repeats it, starts from the last committed value although a later write is unanswered',
     breaks: ['I2'],
     edits: [
-      proposer('value: change(value), acks', 'value: change(this.#committed?.value ?? value), acks'),
+      proposer('value: change(value),\n      acks', 'value: change(this.#committed?.value ?? value), acks'),
       proposer(
         'const { version, valueVersion, value, acks } = this.#expectLeading(now);',
         'const { version, acks } = this.#expectLeading(now);\n    const { valueVersion, value } = this.#committed as Committed;',

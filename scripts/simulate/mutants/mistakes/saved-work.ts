@@ -22,7 +22,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const [savedWork] = failed.flatMap((one) => savedWorkOf(one) ?? []);',
+        find: 'const [savedWork] = failed.flatMap((entry) => savedWorkOf(entry) ?? []);',
         replace: 'const savedWork = undefined;',
       },
     ],
@@ -58,8 +58,8 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const isLast = latest?.task.body.round === body.round && endedWithoutResult(latest.state);',
-        replace: 'const isLast = latest !== undefined;',
+        find: 'const isLatestRound = latest?.task.body.round === body.round && endedWithoutResult(latest.state);',
+        replace: 'const isLatestRound = latest !== undefined;',
       },
     ],
   },
@@ -70,8 +70,8 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const isAsked = isLast && this.#underWay(body.key) === undefined;',
-        replace: 'const isAsked = isLast;',
+        find: 'const isAwaitingAnswer = isLatestRound && this.#findPreflight(body.key) === undefined;',
+        replace: 'const isAwaitingAnswer = isLatestRound;',
       },
     ],
   },

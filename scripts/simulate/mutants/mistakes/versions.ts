@@ -10,8 +10,8 @@ export const versionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/protocol/values/newer.ts',
-        find: '({ ...standIn, [original]: value })',
-        replace: '({ ...standIn })',
+        find: '({ ...placeholder, [originalValue]: value })',
+        replace: '({ ...placeholder })',
       },
     ],
   },

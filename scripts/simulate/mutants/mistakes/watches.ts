@@ -9,8 +9,8 @@ export const watchMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/watches/entries.ts',
-        find: '  known === undefined || compareEntries(entry, known) > 0;',
-        replace: '  known === undefined || compareEntries(entry, known) !== 0;',
+        find: '  existing === undefined || compareEntries(entry, existing) > 0;',
+        replace: '  existing === undefined || compareEntries(entry, existing) !== 0;',
       },
     ],
   },
@@ -45,7 +45,7 @@ export const watchMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/watches/incompatible-peers.ts',
-        find: 'known.polls.has(id) || isNew(known)',
+        find: 'tracked.polls.has(id) || isNew(tracked)',
         replace: 'false',
       },
     ],

@@ -3,36 +3,36 @@ import * as acp from '@agentclientprotocol/sdk';
 import { messageOf } from '../../../base/exit.ts';
 import type { McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions, RunOutcome } from '../cli/driver.ts';
-import { noted, output } from '../cli/output.ts';
-import { type ExecutorContext, type ExecutorEvent, failed } from '../executor.ts';
+import { meshLogEvent, outputEvent } from '../cli/output.ts';
+import { type ExecutorContext, type ExecutorEvent, failedOutcome } from '../executor.ts';
 import { outcomeOfError, outcomeOfTurn } from './outcome.ts';
-import { modelOption, tellModel, Updates } from './updates.ts';
+import { emitModel, findModelOption, SessionUpdateTracker } from './updates.ts';
 
-export interface ConversationParts {
+export interface AcpConversationDeps {
   readonly context: ExecutorContext;
   readonly onEvent: (event: ExecutorEvent) => void;
   readonly onSession: (id: string) => Promise<void>;
-  /** Gets what the whole session has cost, in USD. */
+  /** Called with the total cost of the session so far, in USD. */
   readonly onCost: (usd: number) => void;
 }
 
-/** Talks to one process of an agent: opens its session, and prompts it until it has heard everything. */
+/** ACP client for one agent process. Opens the session, and prompts the agent until no user notes are pending. */
 export class AcpConversation {
-  readonly #parts: ConversationParts;
+  readonly #deps: AcpConversationDeps;
   readonly #connection: acp.ClientConnection;
   #sessionId = '';
-  /** Null between prompts: a session that is loaded repeats its history. */
-  #updates: Updates | null = null;
-  #words: { readonly key: string; readonly text: string }[] = [];
+  /** Null between prompts, so that the history that a loaded session replays is ignored. */
+  #updates: SessionUpdateTracker | null = null;
+  #pendingNotes: { readonly key: string; readonly text: string }[] = [];
   #isCancelled = false;
   #isStopped = false;
-  #hasWorked = false;
+  #hasUsedTools = false;
 
-  constructor(stream: acp.Stream, parts: ConversationParts) {
-    this.#parts = parts;
+  constructor(stream: acp.Stream, deps: AcpConversationDeps) {
+    this.#deps = deps;
     this.#connection = acp
       .client({ name: 'issue-mesh' })
-      // Nobody could answer. The sandbox decides what the agent may do.
+      // Grant every permission: no user is there to answer, and the sandbox limits what the agent can do.
       .onRequest('session/request_permission', ({ params: { options } }) => {
         const optionId = (
           options.find(({ kind }) => kind === 'allow_once') ?? options.find(({ kind }) => kind === 'allow_always')
@@ -44,21 +44,22 @@ export class AcpConversation {
       })
       .onNotification('session/update', ({ params: { sessionId, update } }) => {
         if (sessionId !== this.#sessionId || this.#updates === null) return;
-        if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD')
-          parts.onCost(update.cost.amount);
-        this.#updates.take(update);
-        this.#passWordsOn();
+        if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD') deps.onCost(update.cost.amount);
+        this.#updates.handle(update);
+        this.#interruptForNotes();
       })
       .connect(stream);
   }
 
-  /** Null if the agent's program has ended first. */
-  async run(start: LaunchOptions): Promise<RunOutcome | null> {
+  /** Runs the conversation. Returns null if the agent process exits first. */
+  async run(launch: LaunchOptions): Promise<RunOutcome | null> {
     try {
-      const outcome = (await this.#open(start.resumed)) ?? (await this.#talk(start));
-      // The API may refuse the history of a session that comes from another PC, and would do so in every attempt.
-      const isRefused = outcome.type === 'failed' && start.resumed !== null && !this.#hasWorked && !this.#isStopped;
-      return isRefused ? { type: 'no-session' } : outcome;
+      const outcome = (await this.#openSession(launch.resumedId)) ?? (await this.#runTurns(launch));
+      // The API may reject the history of a session from another PC, and would do so in every attempt. Start a new
+      // session then.
+      const isHistoryRejected =
+        outcome.type === 'failed' && launch.resumedId !== null && !this.#hasUsedTools && !this.#isStopped;
+      return isHistoryRejected ? { type: 'no-session' } : outcome;
     } catch (error) {
       if (this.#connection.signal.aborted) return null;
       if (!(error instanceof acp.RequestError)) throw error;
@@ -69,7 +70,7 @@ export class AcpConversation {
     }
   }
 
-  /** Asks the agent to end its turn, and gives it no other. */
+  /** Cancels the agent's current turn and sends no further prompt. */
   stop(): void {
     this.#isStopped = true;
     this.#cancel();
@@ -85,84 +86,92 @@ export class AcpConversation {
     this.#connection.agent.notify('session/cancel', { sessionId: this.#sessionId }).catch(() => {});
   }
 
-  /** The protocol takes no message during a turn, so the turn is cancelled as soon as no tool is running. */
-  #passWordsOn(): void {
-    if (this.#words.length > 0 && this.#updates?.openCalls.size === 0) this.#cancel();
+  /** ACP accepts no message during a turn. To deliver pending notes, cancel the turn as soon as no tool is running. */
+  #interruptForNotes(): void {
+    if (this.#pendingNotes.length > 0 && this.#updates?.runningToolCalls.size === 0) this.#cancel();
   }
 
-  /** Null if the session is ready. */
-  async #open(resumed: string | null): Promise<RunOutcome | null> {
-    const { context, onEvent, onSession } = this.#parts;
+  /** Creates or resumes the session. Returns null on success, or the outcome that ends the run. */
+  async #openSession(resumedId: string | null): Promise<RunOutcome | null> {
+    const { context, onEvent, onSession } = this.#deps;
     const { agent } = this.#connection;
-    const { protocolVersion, agentCapabilities: can = {} } = await agent.request('initialize', {
+    const { protocolVersion, agentCapabilities: capabilities = {} } = await agent.request('initialize', {
       protocolVersion: acp.PROTOCOL_VERSION,
     });
     if (protocolVersion !== acp.PROTOCOL_VERSION)
-      return failed(`the agent speaks version ${protocolVersion} of the protocol, and not ${acp.PROTOCOL_VERSION}`);
+      return failedOutcome(
+        `the agent speaks version ${protocolVersion} of the protocol, and not ${acp.PROTOCOL_VERSION}`,
+      );
     const mcpServers = Object.entries(context.personal?.servers ?? {})
-      .filter(([, server]) => 'command' in server || can.mcpCapabilities?.[server.type] === true)
-      .map(serverFor);
-    const place = { cwd: context.seenCwd, mcpServers };
-    const method = can.sessionCapabilities?.resume ? 'session/resume' : 'session/load';
+      .filter(([, server]) => 'command' in server || capabilities.mcpCapabilities?.[server.type] === true)
+      .map(toAcpServer);
+    const sessionParams = { cwd: context.sandboxCwd, mcpServers };
+    const method = capabilities.sessionCapabilities?.resume ? 'session/resume' : 'session/load';
     const session =
-      resumed === null
-        ? await agent.request<acp.NewSessionResponse, acp.NewSessionRequest>('session/new', place)
+      resumedId === null
+        ? await agent.request<acp.NewSessionResponse, acp.NewSessionRequest>('session/new', sessionParams)
         : await agent
-            .request<acp.LoadSessionResponse, acp.LoadSessionRequest>(method, { ...place, sessionId: resumed })
+            .request<acp.LoadSessionResponse, acp.LoadSessionRequest>(method, {
+              ...sessionParams,
+              sessionId: resumedId,
+            })
             .then(
-              (loaded) => ({ ...loaded, sessionId: resumed }),
+              (loaded) => ({ ...loaded, sessionId: resumedId }),
               (error: unknown) => {
-                onEvent(noted(`its session cannot go on: ${messageOf(error)}`));
+                onEvent(meshLogEvent(`its session cannot go on: ${messageOf(error)}`));
                 return null;
               },
             );
     if (session === null) return { type: 'no-session' };
     this.#sessionId = session.sessionId;
     await onSession(session.sessionId);
-    onEvent(output(`session ${session.sessionId}`, 'stdout'));
-    tellModel(await this.#chooseModel(session.configOptions), onEvent);
+    onEvent(outputEvent(`session ${session.sessionId}`, 'stdout'));
+    emitModel(await this.#chooseModel(session.configOptions), onEvent);
     return null;
   }
 
   async #chooseModel(options: acp.NewSessionResponse['configOptions']): Promise<typeof options> {
-    const { model } = this.#parts.context.specialist;
+    const { model } = this.#deps.context.specialist;
     if (model === null) return options;
-    const option = modelOption(options);
-    const offered =
-      option?.options.flatMap((one) => ('options' in one ? one.options : [one])).map(({ value }) => value) ?? [];
-    // Many agents put the provider first. The current one is the one that the person pays.
+    const option = findModelOption(options);
+    const offeredModels =
+      option?.options
+        .flatMap((candidate) => ('options' in candidate ? candidate.options : [candidate]))
+        .map(({ value }) => value) ?? [];
+    // Many agents use ids like `provider/model`. Try the current provider, because the user pays for that one.
     const provider = option?.currentValue.replace(/[^/]*$/, '') ?? '';
-    const value = [model, `${provider}${model}`].find((one) => offered.includes(one));
+    const value = [model, `${provider}${model}`].find((candidate) => offeredModels.includes(candidate));
     if (option !== undefined && value !== undefined) {
-      const chosen = { sessionId: this.#sessionId, configId: option.id, value };
+      const params = { sessionId: this.#sessionId, configId: option.id, value };
       return (
         await this.#connection.agent.request<acp.SetSessionConfigOptionResponse, acp.SetSessionConfigOptionRequest>(
           'session/set_config_option',
-          chosen,
+          params,
         )
       ).configOptions;
     }
-    this.#parts.onEvent(noted(`the agent does not offer the model ${model}, and uses its own`));
+    this.#deps.onEvent(meshLogEvent(`the agent does not offer the model ${model}, and uses its own`));
     return options;
   }
 
-  async #talk({ resumed, text }: LaunchOptions): Promise<RunOutcome> {
-    const { words, specialist, task } = this.#parts.context;
-    // Answers and reviews may need no tool.
-    let isIdle = resumed === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';
-    const stopListening = words?.listen((said) => {
-      this.#words.push(said);
-      this.#passWordsOn();
+  async #runTurns({ resumedId, text }: LaunchOptions): Promise<RunOutcome> {
+    const { noteChannel, specialist, task } = this.#deps.context;
+    // Follow-ups and reviews may need no tool, so they never count as idle.
+    let isIdle = resumedId === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';
+    const stopListening = noteChannel?.subscribe((incoming) => {
+      this.#pendingNotes.push(incoming);
+      this.#interruptForNotes();
     });
     try {
-      for (let texts = resumed === null ? [specialist.prompt, text] : [text]; !this.#isStopped; texts = []) {
-        const said = this.#words.splice(0);
-        for (const { key } of said) words?.heard(key);
-        const { hasUsedTools, ...turn } = await this.#prompt([...texts, ...said.map((one) => one.text)]);
+      for (let texts = resumedId === null ? [specialist.prompt, text] : [text]; !this.#isStopped; texts = []) {
+        const incoming = this.#pendingNotes.splice(0);
+        for (const { key } of incoming) noteChannel?.acknowledge(key);
+        const { hasUsedTools, ...turn } = await this.#prompt([...texts, ...incoming.map((note) => note.text)]);
         isIdle &&= !hasUsedTools;
-        this.#hasWorked ||= hasUsedTools;
-        // Words that come too late for this are passed on in another run.
-        if (turn.stopReason !== 'cancelled' || this.#words.length === 0) return outcomeOfTurn({ ...turn, isIdle });
+        this.#hasUsedTools ||= hasUsedTools;
+        // Notes that arrive too late for this run are delivered in another run.
+        if (turn.stopReason !== 'cancelled' || this.#pendingNotes.length === 0)
+          return outcomeOfTurn({ ...turn, isIdle });
       }
       return { type: 'interrupted' };
     } finally {
@@ -171,9 +180,9 @@ export class AcpConversation {
   }
 
   async #prompt(texts: readonly string[]) {
-    const updates = new Updates(this.#parts.onEvent);
+    const updates = new SessionUpdateTracker(this.#deps.onEvent);
     [this.#updates, this.#isCancelled] = [updates, false];
-    const prompt = [{ type: 'text' as const, text: texts.filter((one) => one !== '').join('\n\n') }];
+    const prompt = [{ type: 'text' as const, text: texts.filter((text) => text !== '').join('\n\n') }];
     const { stopReason } = await this.#connection.agent.request<acp.PromptResponse, acp.PromptRequest>(
       'session/prompt',
       {
@@ -181,21 +190,22 @@ export class AcpConversation {
         prompt,
       },
     );
-    // The handlers of the last updates may still be waiting.
+    // Let the handlers of the last updates run first.
     await nextTurn();
     this.#updates = null;
-    // Not every agent says that a turn was cancelled.
+    // Some agents do not report that a turn was cancelled.
     return {
       stopReason: this.#isCancelled ? ('cancelled' as const) : stopReason,
-      message: updates.takeMessage(),
+      message: updates.flushMessage(),
       hasUsedTools: updates.hasUsedTools,
     };
   }
 }
 
-const listed = (all: Readonly<Record<string, string>>) => Object.entries(all).map(([name, value]) => ({ name, value }));
+const toNameValueList = (record: Readonly<Record<string, string>>) =>
+  Object.entries(record).map(([name, value]) => ({ name, value }));
 
-const serverFor = ([name, server]: readonly [string, McpServer]): acp.McpServer =>
+const toAcpServer = ([name, server]: readonly [string, McpServer]): acp.McpServer =>
   'command' in server
-    ? { name, command: server.command, args: [...server.args], env: listed(server.env) }
-    : { ...server, name, headers: listed(server.headers) };
+    ? { name, command: server.command, args: [...server.args], env: toNameValueList(server.env) }
+    : { ...server, name, headers: toNameValueList(server.headers) };

@@ -2,41 +2,49 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AnyMessage } from '@agentclientprotocol/sdk';
 import { z } from 'zod';
-import { allEnded } from '../../../base/all-ended.ts';
-import { writeFresh } from '../../../base/files/fresh-file.ts';
-import { readPlainFile } from '../../../base/files/plain-file.ts';
-import { parseAs } from '../../../base/parse-json.ts';
-import { addUsd, usdText } from '../../../protocol/values/money.ts';
+import { awaitAll } from '../../../base/all-ended.ts';
+import { writeFreshFile } from '../../../base/files/fresh-file.ts';
+import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import { costSchema } from '../../../protocol/values/schemas.ts';
-import { cutShort, lastOutput, newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
+import {
+  createStderrTail,
+  describeTimeout,
+  formatLastOutput,
+  runWithTimeLimits,
+} from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
-import { JsonLines } from '../cli/json-lines.ts';
-import { missingProgram, shellCommand } from '../command.ts';
+import { driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
+import { JsonLineReader } from '../cli/json-lines.ts';
+import { detectMissingExecutable, prepareShellCommand } from '../command.ts';
 import {
   costLimitOf,
   type Executor,
   type ExecutorContext,
   type ExecutorEvent,
   type ExecutorOutcome,
-  failed,
-  type Usable,
+  failedOutcome,
+  type Usability,
 } from '../executor.ts';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
-/** Agents report the cost of a whole session, so a later run must know what earlier ones have counted. */
-const savedSchema = z.object({ id: z.string().max(500), costUsd: costSchema });
-const savedFile = ({ sessionDir }: ExecutorContext): string => join(sessionDir, 'acp.json');
-const savedSession = async (context: ExecutorContext) =>
-  parseAs(savedSchema, (await readPlainFile(savedFile(context), 1_000)) ?? '');
+/**
+ * Agents report the total cost of a session, so the cost is saved with the id. A later run then counts only the
+ * increase.
+ */
+const savedSessionSchema = z.object({ id: z.string().max(500), costUsd: costSchema });
+const sessionFilePath = ({ sessionDir }: ExecutorContext): string => join(sessionDir, 'acp.json');
+const readSavedSession = async (context: ExecutorContext) =>
+  parseJsonAs(savedSessionSchema, (await readRegularFile(sessionFilePath(context), 1_000)) ?? '');
 
-/** How long an agent gets to end its turn or its process by itself, and so to save its session. */
+/** How long an agent may take to end its turn or exit by itself, which lets it save its session. */
 const graceMs = 3_000;
 
 /**
- * Runs any agent that speaks the Agent Client Protocol (agentclientprotocol.com) on its standard input and output. It
- * calls its model by itself, so only its own word says what that costs.
+ * Runs any agent that speaks the Agent Client Protocol (agentclientprotocol.com) over stdin and stdout. The agent calls
+ * its model directly, so costs are self-reported and cannot be verified.
  */
 export class AcpExecutor implements Executor {
   readonly name = 'acp';
@@ -47,44 +55,47 @@ export class AcpExecutor implements Executor {
     this.#command = command;
   }
 
-  async usable(): Promise<Usable> {
+  async usable(): Promise<Usability> {
     return { usable: true };
   }
 
   run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
-    const start = (begun: LaunchOptions, limited: ExecutorContext) => this.#start(begun, limited, onEvent);
-    return drive(
-      { name: 'the agent', savedSession: async () => (await savedSession(context))?.id ?? null, start },
+    const start = (launch: LaunchOptions, limitedContext: ExecutorContext) =>
+      this.#start(launch, limitedContext, onEvent);
+    return driveAgent(
+      { name: 'the agent', savedSession: async () => (await readSavedSession(context))?.id ?? null, start },
       context,
       onEvent,
     );
   }
 
-  async #start(start: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<RunOutcome> {
+  async #start(launch: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<RunOutcome> {
     const { AcpConversation } = await import('./conversation.ts');
     const { limits, signal, folder } = context;
-    const saved = (start.resumed === null ? null : await savedSession(context)) ?? { id: '', costUsd: 0 };
-    let [runUsd, saving] = [0, Promise.resolve()];
+    const saved = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
+    let [runCostUsd, pendingSave] = [0, Promise.resolve()];
     const save = (): Promise<void> => {
-      saving = saving.then(() => writeFresh(savedFile(context), JSON.stringify(saved))).catch(() => {});
-      return saving;
+      pendingSave = pendingSave
+        .then(() => writeFreshFile(sessionFilePath(context), JSON.stringify(saved)))
+        .catch(() => {});
+      return pendingSave;
     };
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
-    const [writer, lines, stderrTail] = [messages.writable.getWriter(), new JsonLines(), newStderrTail()];
-    const over = new AbortController();
+    const [writer, lines, stderrTail] = [messages.writable.getWriter(), new JsonLineReader(), createStderrTail()];
+    const killController = new AbortController();
     const stop = (): void => {
       conversation.stop();
-      setTimeout(() => over.abort(), graceMs).unref();
+      setTimeout(() => killController.abort(), graceMs).unref();
     };
     const onCost = (usd: number): void => {
       if (!costSchema.safeParse(usd).success) return;
-      // A lower figure means that the agent counts each of its processes anew.
-      runUsd = addUsd(runUsd, usd < saved.costUsd ? usd : usd - saved.costUsd);
+      // A lower total means that the agent restarts its count with each process.
+      runCostUsd = addUsd(runCostUsd, usd < saved.costUsd ? usd : usd - saved.costUsd);
       saved.costUsd = usd;
-      saving = save();
-      onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: runUsd });
-      if (runUsd >= costLimitOf(limits)) stop();
+      pendingSave = save();
+      onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: runCostUsd });
+      if (runCostUsd >= costLimitOf(limits)) stop();
     };
     const onSession = (id: string): Promise<void> => {
       saved.id = id;
@@ -97,25 +108,25 @@ export class AcpExecutor implements Executor {
       { readable: messages.readable, writable },
       { context, onEvent, onSession, onCost },
     );
-    const talking = conversation.run(start).finally(() => {
+    const conversationDone = conversation.run(launch).finally(() => {
       input.end();
       stop();
     });
     signal.addEventListener('abort', stop);
-    if (signal.aborted) over.abort();
+    if (signal.aborted) killController.abort();
     let isProgress = false;
-    const running = shellCommand(this.#command, context, input.path)
+    const processDone = prepareShellCommand(this.#command, context, input.path)
       .then(({ confined }) =>
-        runLimited(
+        runWithTimeLimits(
           confined,
           limits,
-          over.signal,
-          (piece, stream) => {
-            const read = lines.take(piece, stream);
+          killController.signal,
+          (chunk, stream) => {
+            const parsed = lines.push(chunk, stream);
             isProgress = stream === 'stdout';
-            if ('json' in read) writer.write(read.json as AnyMessage).catch(() => {});
-            else for (const event of read.events) onEvent(event);
-            if (stream === 'stderr') stderrTail.push(piece);
+            if ('json' in parsed) writer.write(parsed.json as AnyMessage).catch(() => {});
+            else for (const event of parsed.events) onEvent(event);
+            if (stream === 'stderr') stderrTail.push(chunk);
           },
           () => isProgress,
         ),
@@ -127,18 +138,18 @@ export class AcpExecutor implements Executor {
         conversation.close();
         input.close();
       });
-    const [exit, outcome] = await allEnded([running, talking]);
-    await saving;
-    if (outcome?.type !== 'finished' && runUsd >= costLimitOf(limits))
-      return failed(`the budget of ${usdText(costLimitOf(limits))} is spent (${usdText(runUsd)})`);
+    const [exit, outcome] = await awaitAll([processDone, conversationDone]);
+    await pendingSave;
+    if (outcome?.type !== 'finished' && runCostUsd >= costLimitOf(limits))
+      return failedOutcome(`the budget of ${formatUsd(costLimitOf(limits))} is spent (${formatUsd(runCostUsd)})`);
     if (outcome !== null) return outcome;
     if (exit.type === 'interrupted') return exit;
-    if (exit.type === 'not-started') return failed(`the agent could not run: ${exit.reason}`);
-    if (exit.type !== 'exited') return failed(`the agent ${cutShort(exit.type, limits)}`);
-    const how = exit.signal ?? `exit code ${exit.code}`;
+    if (exit.type === 'not-started') return failedOutcome(`the agent could not run: ${exit.reason}`);
+    if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
+    const exitDescription = exit.signal ?? `exit code ${exit.code}`;
     return (
-      missingProgram(exit, stderrTail.all, context.isConfined) ??
-      failed(`the agent ended with ${how} without a result${lastOutput(stderrTail.all)}`)
+      detectMissingExecutable(exit, stderrTail.lines, context.isConfined) ??
+      failedOutcome(`the agent ended with ${exitDescription} without a result${formatLastOutput(stderrTail.lines)}`)
     );
   }
 }

@@ -1,71 +1,73 @@
 import type { SessionConfigOption, SessionUpdate, ToolCallContent } from '@agentclientprotocol/sdk';
 import { firstLine } from '../../../base/lines.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { maxProgress, output, progress, resultLines } from '../cli/output.ts';
+import { formatResultLines, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
 
-/** Turns what an agent reports during one prompt into events, and keeps what determines the outcome. */
-export class Updates {
-  /** What it has said since it last used a tool. */
+/**
+ * Converts an agent's session updates during one prompt into events, and tracks the state that determines the outcome.
+ */
+export class SessionUpdateTracker {
+  /** The agent's text since its last tool call. */
   message = '';
   hasUsedTools = false;
-  /** The tool calls under way, and what each was last called. */
-  readonly openCalls = new Map<string, string>();
+  /** The latest title of each running tool call, by id. */
+  readonly runningToolCalls = new Map<string, string>();
   readonly #onEvent: (event: ExecutorEvent) => void;
 
   constructor(onEvent: (event: ExecutorEvent) => void) {
     this.#onEvent = onEvent;
   }
 
-  take(update: SessionUpdate): void {
+  handle(update: SessionUpdate): void {
     switch (update.sessionUpdate) {
       case 'agent_message_chunk':
         if (update.content.type === 'text') this.message = (this.message + update.content.text).slice(-Limits.prompt);
         return;
       case 'config_option_update':
-        return tellModel(update.configOptions, this.#onEvent);
+        return emitModel(update.configOptions, this.#onEvent);
       case 'tool_call':
       case 'tool_call_update': {
         const { toolCallId: id, title, status, content } = update;
-        if (update.sessionUpdate === 'tool_call') this.takeMessage();
-        else if (!this.openCalls.has(id)) return;
+        if (update.sessionUpdate === 'tool_call') this.flushMessage();
+        else if (!this.runningToolCalls.has(id)) return;
         this.hasUsedTools = true;
-        if (title != null && title !== this.openCalls.get(id)) {
-          this.openCalls.set(id, title);
-          this.#tell([`> ${title}`], title);
+        if (title != null && title !== this.runningToolCalls.get(id)) {
+          this.runningToolCalls.set(id, title);
+          this.#emit([`> ${title}`], title);
         }
         if (status !== 'completed' && status !== 'failed') return;
-        this.openCalls.delete(id);
-        this.#tell((content ?? []).flatMap(linesOf), '');
+        this.runningToolCalls.delete(id);
+        this.#emit((content ?? []).flatMap(linesOf), '');
       }
     }
   }
 
-  /** The message is complete. */
-  takeMessage(): string {
+  /** Emits, clears and returns the buffered message. */
+  flushMessage(): string {
     const text = this.message.trim();
     this.message = '';
-    if (text !== '') this.#tell(text.split('\n'), text);
+    if (text !== '') this.#emit(text.split('\n'), text);
     return text;
   }
 
-  #tell(lines: readonly string[], brief: string): void {
-    for (const line of lines) this.#onEvent(output(line, 'stdout'));
-    for (const event of progress(firstLine(brief, maxProgress))) this.#onEvent(event);
+  #emit(lines: readonly string[], progressText: string): void {
+    for (const line of lines) this.#onEvent(outputEvent(line, 'stdout'));
+    for (const event of progressEvents(firstLine(progressText, maxProgressLength))) this.#onEvent(event);
   }
 }
 
-const linesOf = (one: ToolCallContent): readonly string[] =>
-  one.type === 'content' && one.content.type === 'text' ? resultLines(one.content.text) : [];
+const linesOf = (item: ToolCallContent): readonly string[] =>
+  item.type === 'content' && item.content.type === 'text' ? formatResultLines(item.content.text) : [];
 
-/** The agent's setting for its model, if it has one. */
-export const modelOption = (options: readonly SessionConfigOption[] | null | undefined) =>
-  options?.filter((one) => one.type === 'select').find(({ category }) => category === 'model');
+/** Returns the agent's config option for its model, if it has one. */
+export const findModelOption = (options: readonly SessionConfigOption[] | null | undefined) =>
+  options?.filter((option) => option.type === 'select').find(({ category }) => category === 'model');
 
-export function tellModel(
+export function emitModel(
   options: readonly SessionConfigOption[] | null | undefined,
   onEvent: (event: ExecutorEvent) => void,
 ): void {
-  const name = modelOption(options)?.currentValue;
+  const name = findModelOption(options)?.currentValue;
   if (name !== undefined) onEvent({ type: 'model', name });
 }

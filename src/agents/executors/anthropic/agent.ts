@@ -1,7 +1,7 @@
 /**
- * The agent of the `anthropic` executor. It is a separate program so that its whole process tree can be confined and
- * killed. Its argument names the file with its order. It hears people on standard input and reports on standard output,
- * one JSON text per line (`wire.ts`).
+ * The agent process of the `anthropic` executor. It runs as a separate process so that its whole process tree can be
+ * sandboxed and killed. Its only argument is the path of a JSON file with the `AgentRequest`. It reads user notes from
+ * stdin and reports on stdout, as JSON lines (see `wire.ts`).
  */
 import { readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -9,42 +9,53 @@ import { Anthropic } from '@anthropic-ai/sdk';
 import { EnvHttpProxyAgent, fetch } from 'undici';
 import { Conversation } from './conversation.ts';
 import { AgentLoop } from './loop.ts';
-import { systemPrompt } from './system-prompt.ts';
-import { toolsFor } from './tools.ts';
-import { type AgentRequest, type Ended, orderSchema, type SaidWords, type WireMessage, wordsSchema } from './wire.ts';
+import { buildSystemPrompt } from './system-prompt.ts';
+import { createToolset } from './tools.ts';
+import {
+  type AgentLoopOutcome,
+  type AgentRequest,
+  agentRequestSchema,
+  type NoteMessage,
+  noteMessageSchema,
+  type WireMessage,
+} from './wire.ts';
 
-const stdout = 1;
+const stdoutFd = 1;
 
-const tell = (line: WireMessage): void => void writeSync(stdout, `${JSON.stringify(line)}\n`);
+const send = (line: WireMessage): void => void writeSync(stdoutFd, `${JSON.stringify(line)}\n`);
 
-/** An own server may need many minutes before its first word. The executor ends a run that is silent for too long. */
-const patience = { headersTimeout: 0, bodyTimeout: 0 };
-const longestMs = 2 ** 31 - 1;
+/**
+ * A self-hosted server may take many minutes to send its first token. The executor enforces an idle timeout instead.
+ */
+const noTimeouts = { headersTimeout: 0, bodyTimeout: 0 };
+const maxTimeoutMs = 2 ** 31 - 1;
 
-/** In a sandbox, the proxy that the environment names is the only way out, even to 127.0.0.1. */
-function clientFor({ baseUrl, pass }: AgentRequest): Anthropic {
+/** Creates the API client. Inside a sandbox, all traffic must use the proxy from the environment, even to 127.0.0.1. */
+function createClient({ baseUrl, pass: sessionToken }: AgentRequest): Anthropic {
   return new Anthropic({
-    apiKey: pass,
+    apiKey: sessionToken,
     authToken: null,
     baseURL: baseUrl,
-    // Only `loop.ts` retries calls; it reports what it waits for.
+    // `loop.ts` does the retries, so that it can report why it waits.
     maxRetries: 0,
-    timeout: longestMs,
-    // From the same package as the dispatcher: node's built-in `fetch` uses another version of undici.
+    timeout: maxTimeoutMs,
+    // Use `fetch` from the same undici as the dispatcher: Node's built-in `fetch` uses another version.
     fetch: fetch as unknown as typeof globalThis.fetch,
-    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', ...patience }) as never },
+    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', ...noTimeouts }) as never },
   });
 }
 
-async function work(order: AgentRequest): Promise<Ended> {
-  const toolset = toolsFor(order.cwd, order, order.commandMs);
-  const system = await systemPrompt(order.specialist, order.cwd);
-  const conversation = await Conversation.open(order.sessionDir, { ...order, system, tools: toolset.tools });
-  const how = conversation.isResumed ? 'goes on' : 'begins';
-  tell({ type: 'progress', text: `session ${conversation.id} ${how} (${order.model})` });
-  const said: SaidWords[] = [];
-  createInterface({ input: process.stdin }).on('line', (line) => said.push(wordsSchema.parse(JSON.parse(line))));
-  const loop = new AgentLoop({ order, client: clientFor(order), toolset, conversation, said, tell });
+async function runAgent(request: AgentRequest): Promise<AgentLoopOutcome> {
+  const toolset = createToolset(request.cwd, request, request.commandMs);
+  const system = await buildSystemPrompt(request.specialist, request.cwd);
+  const conversation = await Conversation.open(request.sessionDir, { ...request, system, tools: toolset.tools });
+  const verb = conversation.isResumed ? 'goes on' : 'begins';
+  send({ type: 'progress', text: `session ${conversation.id} ${verb} (${request.model})` });
+  const pendingNotes: NoteMessage[] = [];
+  createInterface({ input: process.stdin }).on('line', (line) =>
+    pendingNotes.push(noteMessageSchema.parse(JSON.parse(line))),
+  );
+  const loop = new AgentLoop({ request, client: createClient(request), toolset, conversation, pendingNotes, send });
   try {
     return await loop.run();
   } finally {
@@ -52,7 +63,10 @@ async function work(order: AgentRequest): Promise<Ended> {
   }
 }
 
-const [, , orderFile = ''] = process.argv;
-tell({ type: 'ended', outcome: await work(orderSchema.parse(JSON.parse(readFileSync(orderFile, 'utf8')))) });
-// Otherwise the connection pool, or a command left in the background, would keep this process alive.
+const [, , requestFile = ''] = process.argv;
+send({
+  type: 'ended',
+  outcome: await runAgent(agentRequestSchema.parse(JSON.parse(readFileSync(requestFile, 'utf8')))),
+});
+// Exit explicitly: the connection pool or a background command would keep this process alive.
 process.exit(0);

@@ -6,74 +6,77 @@ import type {
 } from '@anthropic-ai/sdk/resources/beta';
 import { loadSession, type Session, saveSession } from './session-file.ts';
 
-/** Tool results shorter than this are never removed. */
-const leastRemoved = 500;
-const forgotten = '[left out: this is long past, and the conversation had become too long]';
-const interrupted = 'interrupted: the result is unknown. Check before you repeat it.';
-const changed = 'Your instructions have changed. From now on, these replace the earlier ones:';
-const startedAgain =
+/** Tool results up to this length are never elided. */
+const minElidedLength = 500;
+const elidedResultText = '[left out: this is long past, and the conversation had become too long]';
+const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
+const newInstructionsText = 'Your instructions have changed. From now on, these replace the earlier ones:';
+const restartText =
   'You have worked on this before, in a conversation that cannot be continued. What you had done is in the current folder: look at it with `git status`, `git diff` and `git log`, and go on from there.';
 
-export interface Opening {
+export interface ConversationSetup {
   readonly prompt: string;
   readonly followUp: string | null;
-  /** The instructions as they are now. */
+  /** The current system prompt, which may differ from that of a resumed session. */
   readonly system: string;
   readonly tools: readonly unknown[];
 }
 
 /**
- * The messages between the model and its tools, and the system prompt before them.
+ * The message history and system prompt of one session.
  *
- * The API refuses the model's earlier thinking if anything before it has changed: the system prompt, the tools or a
- * message. All of that is therefore sent again as it was, and new instructions come as a new message. Where a change
- * cannot be avoided, all earlier thinking is removed, which the API allows. See "prefix checks" at
+ * The API rejects the model's earlier thinking if anything before it has changed: the system prompt, the tools or a
+ * message. So the history is resent unchanged, and new instructions are sent as a new message. If a change is
+ * unavoidable, all earlier thinking is removed, which the API allows. See "prefix checks" at
  * platform.claude.com/docs/en/build-with-claude/preserved-thinking/prefix-checks.
  *
- * The whole conversation is saved after every message. If the program is killed between a reply and its tool results,
- * the next opening reports those tool calls as interrupted.
+ * The conversation is saved after every message. If the process is killed between a reply and its tool results, the
+ * next `open` reports those tool calls as interrupted.
  */
 export class Conversation {
   readonly id: string;
   readonly isResumed: boolean;
   readonly #folder: string;
-  readonly #opening: Opening;
+  readonly #setup: ConversationSetup;
   #system: string;
   #messages: BetaMessageParam[];
   #hasRestarted = false;
 
-  private constructor(folder: string, opening: Opening, saved: Session | null) {
+  private constructor(folder: string, setup: ConversationSetup, saved: Session | null) {
     this.#folder = folder;
-    this.#opening = opening;
+    this.#setup = setup;
     this.id = saved?.id ?? randomUUID();
     this.isResumed = saved !== null;
-    this.#system = opening.system;
-    this.#messages = saved === null ? [firstMessage(opening)] : [...saved.messages];
+    this.#system = setup.system;
+    this.#messages = saved === null ? [buildFirstMessage(setup)] : [...saved.messages];
   }
 
-  /** Continues the session in the folder if there is one and `followUp` is given; otherwise starts a new one. */
-  static async open(folder: string, opening: Opening): Promise<Conversation> {
-    const saved = opening.followUp === null ? null : await loadSession(folder);
-    const conversation = new Conversation(folder, opening, saved);
+  /** Resumes the session in `folder` if there is one and `followUp` is given. Otherwise starts a new session. */
+  static async open(folder: string, setup: ConversationSetup): Promise<Conversation> {
+    const saved = setup.followUp === null ? null : await loadSession(folder);
+    const conversation = new Conversation(folder, setup, saved);
     if (saved !== null) conversation.#resume(saved);
     await conversation.#save();
     return conversation;
   }
 
-  #resume({ opening: before }: Session): void {
-    const { system, tools, followUp } = this.#opening;
-    const news: string[] = [];
-    if (before?.tools === hashOf(tools)) {
-      this.#system = before.system;
-      if (before.instructions !== system) news.push(`${changed}\n\n${system}`);
+  #resume({ opening: savedSetup }: Session): void {
+    const { system, tools, followUp } = this.#setup;
+    const updates: string[] = [];
+    if (savedSetup?.tools === hashOf(tools)) {
+      this.#system = savedSetup.system;
+      if (savedSetup.instructions !== system) updates.push(`${newInstructionsText}\n\n${system}`);
     } else {
-      this.#forgetThinking();
+      this.#dropThinking();
     }
-    const texts = [...news, ...(followUp === null ? [] : [followUp])].map((text) => ({ type: 'text' as const, text }));
-    this.#messages.push({ role: 'user', content: [...this.#unanswered(interrupted), ...texts] });
+    const texts = [...updates, ...(followUp === null ? [] : [followUp])].map((text) => ({
+      type: 'text' as const,
+      text,
+    }));
+    this.#messages.push({ role: 'user', content: [...this.#errorResults(interruptedResultText), ...texts] });
   }
 
-  /** The same for as long as the conversation lasts. */
+  /** The system prompt, which stays constant for the whole conversation. */
   get system(): string {
     return this.#system;
   }
@@ -88,64 +91,73 @@ export class Conversation {
   }
 
   /** Tells the model that its last reply was unusable and that none of its tool calls were run. */
-  async object(text: string): Promise<void> {
-    await this.add({ role: 'user', content: [...this.#unanswered(text), { type: 'text', text }] });
+  async rejectReply(text: string): Promise<void> {
+    await this.add({ role: 'user', content: [...this.#errorResults(text), { type: 'text', text }] });
   }
 
-  /** Removes earlier thinking, and the content of the older half of the long tool results. False if there is neither. */
-  async shorten(): Promise<boolean> {
-    const long = this.#messages
+  /**
+   * Removes all thinking blocks and elides the older half of the long tool results. Returns false if there was nothing
+   * to remove.
+   */
+  async compact(): Promise<boolean> {
+    const longResults = this.#messages
       .flatMap(blocksOf)
       .filter((block) => block.type === 'tool_result')
-      .filter(({ content }) => JSON.stringify(content ?? '').length > leastRemoved);
-    for (const block of long.slice(0, Math.ceil(long.length / 2))) block.content = forgotten;
-    const isShorter = this.#forgetThinking() || long.length > 0;
+      .filter(({ content }) => JSON.stringify(content ?? '').length > minElidedLength);
+    for (const block of longResults.slice(0, Math.ceil(longResults.length / 2))) block.content = elidedResultText;
+    const isShorter = this.#dropThinking() || longResults.length > 0;
     if (isShorter) await this.#save();
     return isShorter;
   }
 
   /**
-   * Leaves behind a history that the API does not accept, and starts again from the task and the work in the clone.
-   * Returns false if there is no such history, or if this has happened before. The old history stays on disk until the
-   * model has replied, because it may not have been the reason.
+   * Discards a history that the API rejects, and restarts from the task and the work in the clone. Returns false if the
+   * model has not replied yet, or after an earlier restart. The old history stays on disk until the model replies,
+   * because it may not have caused the rejection.
    */
   restart(): boolean {
     if (this.#hasRestarted || !this.#messages.some(({ role }) => role === 'assistant')) return false;
     this.#hasRestarted = true;
-    this.#system = this.#opening.system;
-    this.#messages = [firstMessage(this.#opening, startedAgain)];
+    this.#system = this.#setup.system;
+    this.#messages = [buildFirstMessage(this.#setup, restartText)];
     return true;
   }
 
-  /** Answers every tool call in the model's last message with the same error. */
-  #unanswered(text: string): BetaToolResultBlockParam[] {
-    const last = this.#messages.at(-1);
-    if (last?.role !== 'assistant') return [];
-    return blocksOf(last).flatMap((block) =>
+  /** Returns an error result with `text` for every tool call in the model's last message. */
+  #errorResults(text: string): BetaToolResultBlockParam[] {
+    const lastMessage = this.#messages.at(-1);
+    if (lastMessage?.role !== 'assistant') return [];
+    return blocksOf(lastMessage).flatMap((block) =>
       block.type === 'tool_use'
         ? [{ type: 'tool_result' as const, tool_use_id: block.id, content: text, is_error: true }]
         : [],
     );
   }
 
-  /** Returns false if there is none. Removing only some of it would make the rest invalid. */
-  #forgetThinking(): boolean {
+  /**
+   * Removes all thinking blocks, because removing only some would invalidate the others. Returns false if there were
+   * none.
+   */
+  #dropThinking(): boolean {
     if (!this.#messages.flatMap(blocksOf).some(isThinking)) return false;
-    // The API accepts no empty message.
+    // The API rejects empty messages.
     this.#messages = this.#messages.map(withoutThinking).filter(({ content }) => content?.length !== 0);
     return true;
   }
 
   async #save(): Promise<void> {
-    const { system: instructions, tools } = this.#opening;
+    const { system: instructions, tools } = this.#setup;
     const opening = { system: this.#system, tools: hashOf(tools), instructions };
     await saveSession(this.#folder, { id: this.id, messages: this.#messages, opening });
   }
 }
 
-const firstMessage = ({ prompt, followUp }: Opening, ...more: readonly string[]): BetaMessageParam => ({
+const buildFirstMessage = (
+  { prompt, followUp }: ConversationSetup,
+  ...extraTexts: readonly string[]
+): BetaMessageParam => ({
   role: 'user',
-  content: [prompt, ...(followUp === null ? [] : [followUp]), ...more].join('\n'),
+  content: [prompt, ...(followUp === null ? [] : [followUp]), ...extraTexts].join('\n'),
 });
 
 const blocksOf = ({ content }: BetaMessageParam): readonly BetaContentBlockParam[] =>

@@ -1,35 +1,43 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { writeFresh } from '../../../base/files/fresh-file.ts';
-import { nodeProgram } from '../../../base/node-program.ts';
+import { writeFreshFile } from '../../../base/files/fresh-file.ts';
+import { findNodeExecutable } from '../../../base/node-program.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
-import { cutShort, type LimitedExit, lastOutput, newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
+import {
+  createStderrTail,
+  describeTimeout,
+  formatLastOutput,
+  type LimitedExit,
+  runWithTimeLimits,
+} from '../../../sandbox/limits/limited.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { ownFile } from '../../../sandbox/processes/own-files.ts';
+import { resolveInstalledFile } from '../../../sandbox/processes/own-files.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import {
-  commandShare,
+  commandTimeoutFraction,
   type Executor,
   type ExecutorContext,
   type ExecutorEvent,
   type ExecutorOutcome,
-  type Usable,
+  type Usability,
 } from '../executor.ts';
-import type { KeyGate } from '../gate/gate-server.ts';
-import { meteredMessages } from '../gate/metered.ts';
+import type { ApiProxy } from '../gate/gate-server.ts';
+import { runMeteredMessages } from '../gate/metered.ts';
 import { PriceList } from '../gate/prices.ts';
-import { isFree, ownModelText } from '../own-model.ts';
-import { codePlaces } from './places.ts';
-import { type AnthropicSettings, modelId } from './settings.ts';
-import { type AgentRequest, type Ended, parseLine } from './wire.ts';
+import { formatSelfHostedModel, isFreeModel } from '../own-model.ts';
+import { findCodePaths } from './places.ts';
+import { type AnthropicSettings, resolveModelId } from './settings.ts';
+import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire.ts';
 
 const agentPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './agent.ts' : './agent.js', import.meta.url),
 );
 
-/** Runs an agent on the Anthropic API: the SDK's tool runner and tools, in a separate program (`agent.ts`). */
+/**
+ * Runs an agent directly on the Anthropic API, using the SDK's tool runner and tools in a child process (`agent.ts`).
+ */
 export class AnthropicExecutor implements Executor {
   readonly name = 'anthropic';
   readonly session = 'anthropic';
@@ -43,13 +51,13 @@ export class AnthropicExecutor implements Executor {
   }
 
   get isPrepaid(): boolean {
-    return isFree(this.#settings.ownModel, this.#prices);
+    return isFreeModel(this.#settings.ownModel, this.#prices);
   }
 
-  async usable(): Promise<Usable> {
+  async usable(): Promise<Usability> {
     const { apiKey, ownModel } = this.#settings;
     if (apiKey === null) return { usable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] };
-    return { usable: true, ...(ownModel !== null && { about: ownModelText(ownModel) }) };
+    return { usable: true, ...(ownModel !== null && { about: formatSelfHostedModel(ownModel) }) };
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {
@@ -57,79 +65,91 @@ export class AnthropicExecutor implements Executor {
     if (apiKey === null) return { type: 'failed', reason: 'no key: set ANTHROPIC_API_KEY' };
     const login = { type: 'api-key', key: apiKey, headers } as const;
     const billing = { login, baseUrl, ownModel, prices: this.#prices, isPrepaid: this.isPrepaid, context, onEvent };
-    return meteredMessages(billing, ({ gate }, watched) => this.#run(watched, gate, onEvent));
+    return runMeteredMessages(billing, ({ proxy }, meteredContext) => this.#run(meteredContext, proxy, onEvent));
   }
 
   async #run(
     context: ExecutorContext,
-    gate: KeyGate,
+    proxy: ApiProxy,
     onEvent: (event: ExecutorEvent) => void,
   ): Promise<ExecutorOutcome> {
-    const { limits, signal, confine, words } = context;
-    onEvent({ type: 'model', name: modelId(context.specialist.model, this.#settings.ownModel) });
-    const order = join(context.folder, 'order.json');
-    await writeFresh(order, JSON.stringify(this.#order(context, gate)));
+    const { limits, signal, confine, noteChannel } = context;
+    onEvent({ type: 'model', name: resolveModelId(context.specialist.model, this.#settings.ownModel) });
+    const requestFile = join(context.folder, 'order.json');
+    await writeFreshFile(requestFile, JSON.stringify(this.#buildRequest(context, proxy)));
     const input = await openInputPipe(join(context.folder, 'input'));
-    const command = await this.#command(context, order, input.path);
+    const command = await this.#buildCommand(context, requestFile, input.path);
     const needs = {
-      readable: [...(await codePlaces(ownFile(agentPath))), order],
+      readable: [...(await findCodePaths(resolveInstalledFile(agentPath))), requestFile],
       writable: [],
-      hosts: [new URL(gate.url).host],
+      hosts: [new URL(proxy.url).host],
     };
-    const heard = new Heard(onEvent, (key) => words?.heard(key));
-    const stop = words?.listen((said) => input.write(`${JSON.stringify(said)}\n`));
-    const exit = await runLimited(await confine(command, needs), limits, signal, (line, stream) =>
-      stream === 'stdout' ? heard.line(line) : heard.complaint(line),
+    const reader = new AgentOutputReader(onEvent, (key) => noteChannel?.acknowledge(key));
+    const stopListening = noteChannel?.subscribe((note) => input.write(`${JSON.stringify(note)}\n`));
+    const exit = await runWithTimeLimits(await confine(command, needs), limits, signal, (line, stream) =>
+      stream === 'stdout' ? reader.handleStdout(line) : reader.handleStderr(line),
     ).finally(() => {
-      stop?.();
+      stopListening?.();
       input.close();
     });
     if (exit.type === 'interrupted') return { type: 'interrupted' };
-    return heard.ended ?? { type: 'failed', reason: `${reasonOf(exit, context)}${lastOutput(heard.stderrTail.all)}` };
+    return (
+      reader.outcome ?? {
+        type: 'failed',
+        reason: `${describeExit(exit, context)}${formatLastOutput(reader.stderrTail.lines)}`,
+      }
+    );
   }
 
-  async #command(context: ExecutorContext, order: string, stdin: string): Promise<SupervisedCommand> {
-    const { folder, cwd, mark } = context;
+  async #buildCommand(context: ExecutorContext, requestFile: string, stdin: string): Promise<SupervisedCommand> {
+    const { folder, cwd, processTag } = context;
     const tmp = join(folder, 'tmp');
     await mkdir(tmp, { recursive: true });
     const env = agentEnvironment(tmp);
-    return { file: nodeProgram(), args: [ownFile(agentPath), order], cwd, env, mark, stdin };
+    return {
+      file: findNodeExecutable(),
+      args: [resolveInstalledFile(agentPath), requestFile],
+      cwd,
+      env,
+      mark: processTag,
+      stdin,
+    };
   }
 
-  #order(context: ExecutorContext, { url, pass }: KeyGate): AgentRequest {
-    const { specialist, prompt, followUp, limits, seenCwd, sessionDir } = context;
+  #buildRequest(context: ExecutorContext, { url, pass }: ApiProxy): AgentRequest {
+    const { specialist, prompt, followUp, limits, sandboxCwd, sessionDir } = context;
     return {
       baseUrl: url,
       pass,
-      model: modelId(specialist.model, this.#settings.ownModel),
+      model: resolveModelId(specialist.model, this.#settings.ownModel),
       specialist: specialist.prompt,
       tools: specialist.tools === null ? null : [...specialist.tools],
       disallowedTools: [...specialist.disallowedTools],
       prompt,
       followUp,
-      cwd: seenCwd,
+      cwd: sandboxCwd,
       sessionDir,
       turns: limits.turns,
-      commandMs: Math.floor(limits.idleMs * commandShare),
+      commandMs: Math.floor(limits.idleMs * commandTimeoutFraction),
       backoffMs: [...this.#settings.backoffMs],
     };
   }
 }
 
-/** Collects what the agent program reports. */
-class Heard {
-  ended: Ended | null = null;
-  readonly stderrTail = newStderrTail();
+/** Parses the agent process's stdout and stderr into events and an outcome. */
+class AgentOutputReader {
+  outcome: AgentLoopOutcome | null = null;
+  readonly stderrTail = createStderrTail();
   readonly #onEvent: (event: ExecutorEvent) => void;
-  readonly #onWords: (key: string) => void;
+  readonly #onAcknowledged: (key: string) => void;
 
-  constructor(onEvent: (event: ExecutorEvent) => void, onWords: (key: string) => void) {
+  constructor(onEvent: (event: ExecutorEvent) => void, onAcknowledged: (key: string) => void) {
     this.#onEvent = onEvent;
-    this.#onWords = onWords;
+    this.#onAcknowledged = onAcknowledged;
   }
 
-  line(text: string): void {
-    const line = parseLine(text);
+  handleStdout(text: string): void {
+    const line = parseWireMessage(text);
     switch (line?.type) {
       case 'progress':
         this.#onEvent({ type: 'output', line: line.text, stream: 'stdout' });
@@ -139,19 +159,19 @@ class Heard {
       case 'denied':
         return this.#onEvent(line);
       case 'heard':
-        return this.#onWords(line.key);
+        return this.#onAcknowledged(line.key);
       case 'ended':
-        this.ended ??= line.outcome;
+        this.outcome ??= line.outcome;
     }
   }
 
-  complaint(line: string): void {
+  handleStderr(line: string): void {
     this.#onEvent({ type: 'output', line, stream: 'stderr' });
     this.stderrTail.push(line);
   }
 }
 
-function reasonOf(exit: Exclude<LimitedExit, { type: 'interrupted' }>, { limits }: ExecutorContext): string {
+function describeExit(exit: Exclude<LimitedExit, { type: 'interrupted' }>, { limits }: ExecutorContext): string {
   switch (exit.type) {
     case 'exited':
       return `the agent program ended with ${exit.signal ?? `exit code ${exit.code}`}`;
@@ -159,6 +179,6 @@ function reasonOf(exit: Exclude<LimitedExit, { type: 'interrupted' }>, { limits 
       return `the agent program could not run: ${exit.reason}`;
     case 'over-time':
     case 'silent':
-      return `the agent ${cutShort(exit.type, limits)}`;
+      return `the agent ${describeTimeout(exit.type, limits)}`;
   }
 }

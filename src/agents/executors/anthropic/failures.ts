@@ -3,57 +3,60 @@ import { clip } from '../../../base/lines.ts';
 import type { ApiRefusal } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { gateHeader } from '../gate/gate-headers.ts';
-import { creditRefusal } from '../gate/refusals.ts';
+import { proxyMarkerHeader } from '../gate/gate-headers.ts';
+import { parseCreditRefusal } from '../gate/refusals.ts';
 
-/** What a failed call means for the run. */
+/** The classification of a failed API call. */
 export type CallFailure =
-  /** A temporary failure. `waitMs` is set if the API has said how long to wait. */
+  /** A transient failure. `waitMs` is set if the API specified how long to wait. */
   | { readonly type: 'passing'; readonly reason: string; readonly waitMs: number | null }
-  /** This PC cannot use the model before `until`. If that is null, a person must first fix the problem. */
+  /** This PC cannot use the model before `until`. If `until` is null, the user must first fix the problem. */
   | { readonly type: 'quota'; readonly why: ApiRefusal; readonly until: WallMs | null }
   | { readonly type: 'too-long'; readonly reason: string }
-  /** The API does not accept the request. Something in the history may be wrong. */
+  /** The API rejected the request, possibly because of something in the history. */
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'final'; readonly reason: string };
 
 /** If the API asks for a longer wait, the run ends so that another peer can take over. */
-const longestWaitMs = 120_000;
-const tooLong = /prompt is too long|exceeds? (?:the )?(?:available )?context (?:limit|window|size)|request_too_large/i;
+const maxWaitMs = 120_000;
+const tooLongPattern =
+  /prompt is too long|exceeds? (?:the )?(?:available )?context (?:limit|window|size)|request_too_large/i;
 
 /** An error in the middle of a stream has no status, only a type. */
-const passingInStream: ReadonlySet<string> = new Set(['overloaded_error', 'api_error', 'timeout_error']);
+const transientStreamErrors: ReadonlySet<string> = new Set(['overloaded_error', 'api_error', 'timeout_error']);
 
 /** Classifies an error that the SDK has thrown for a call. */
 export function classifyFailure(error: unknown, now: WallMs): CallFailure {
-  if (!(error instanceof APIError)) return passing(`the connection to the API broke: ${messageOf(error)}`);
+  if (!(error instanceof APIError)) return transientFailure(`the connection to the API broke: ${messageOf(error)}`);
   const reason = `${error.status ?? 'no status'} ${error.type ?? ''}: ${error.apiMessage ?? messageOf(error)}`;
-  const said = clip(reason, Limits.line);
-  const noMoney = creditRefusal(error.apiMessage ?? '', now);
-  if (noMoney !== null || error.type === 'billing_error') {
-    const until = noMoney?.until ?? null;
-    return { type: 'quota', why: { code: until === null ? 'no-credit' : 'usage-limit', said }, until };
+  const excerpt = clip(reason, Limits.line);
+  const creditProblem = parseCreditRefusal(error.apiMessage ?? '', now);
+  if (creditProblem !== null || error.type === 'billing_error') {
+    const until = creditProblem?.until ?? null;
+    return { type: 'quota', why: { code: until === null ? 'no-credit' : 'usage-limit', said: excerpt }, until };
   }
   if (isStatus(error, 401, 'authentication_error') || isStatus(error, 403, 'permission_error')) {
-    return { type: 'quota', why: { code: 'login-rejected', login: 'api-key', said }, until: null };
+    return { type: 'quota', why: { code: 'login-rejected', login: 'api-key', said: excerpt }, until: null };
   }
-  if (isStatus(error, 429, 'rate_limit_error')) return limited(error, said, now);
-  if (error.status === 413 || tooLong.test(reason)) return { type: 'too-long', reason };
+  if (isStatus(error, 429, 'rate_limit_error')) return classifyRateLimit(error, excerpt, now);
+  if (error.status === 413 || tooLongPattern.test(reason)) return { type: 'too-long', reason };
   if (error.status === undefined) {
-    return error.type === null || passingInStream.has(error.type)
-      ? passing(`the connection to the API broke: ${messageOf(error)}`)
+    return error.type === null || transientStreamErrors.has(error.type)
+      ? transientFailure(`the connection to the API broke: ${messageOf(error)}`)
       : { type: 'final', reason };
   }
   if (error.status >= 500 || error.status === 408 || error.status === 409) {
-    const [trouble, waitMs] = [`the API is in trouble (${reason})`, retryAfterMs(error.headers, now)];
-    return (waitMs ?? 0) > longestWaitMs ? { type: 'final', reason: trouble } : { ...passing(trouble), waitMs };
+    const [description, waitMs] = [`the API is in trouble (${reason})`, parseRetryAfterMs(error.headers, now)];
+    return (waitMs ?? 0) > maxWaitMs
+      ? { type: 'final', reason: description }
+      : { ...transientFailure(description), waitMs };
   }
-  const refused = `the API refused the call (${reason})`;
-  const isOfGate = error.headers?.has(gateHeader) === true;
-  return { type: error.status === 400 && !isOfGate ? 'refused' : 'final', reason: refused };
+  const refusalReason = `the API refused the call (${reason})`;
+  const isFromProxy = error.headers?.has(proxyMarkerHeader) === true;
+  return { type: error.status === 400 && !isFromProxy ? 'refused' : 'final', reason: refusalReason };
 }
 
-const passing = (reason: string): Extract<CallFailure, { type: 'passing' }> => ({
+const transientFailure = (reason: string): Extract<CallFailure, { type: 'passing' }> => ({
   type: 'passing',
   reason,
   waitMs: null,
@@ -62,29 +65,29 @@ const passing = (reason: string): Extract<CallFailure, { type: 'passing' }> => (
 const isStatus = ({ status, type }: APIError, expected: number, name: string): boolean =>
   status === expected || type === name;
 
-function limited({ headers }: APIError, said: string, now: WallMs): CallFailure {
-  const reset = planReset(headers);
-  const waitMs = retryAfterMs(headers, now) ?? (reset === null ? null : Math.max(0, reset - now));
-  const isPlansEnd = headers?.get('anthropic-ratelimit-unified-status') === 'rejected';
-  if (isPlansEnd || (waitMs ?? 0) > longestWaitMs) {
-    const until = isPlansEnd && reset !== null ? reset : wallMs(Math.ceil(now + (waitMs ?? longestWaitMs)));
-    return { type: 'quota', why: { code: 'usage-limit', said }, until };
+function classifyRateLimit({ headers }: APIError, excerpt: string, now: WallMs): CallFailure {
+  const reset = parsePlanReset(headers);
+  const waitMs = parseRetryAfterMs(headers, now) ?? (reset === null ? null : Math.max(0, reset - now));
+  const isPlanExhausted = headers?.get('anthropic-ratelimit-unified-status') === 'rejected';
+  if (isPlanExhausted || (waitMs ?? 0) > maxWaitMs) {
+    const until = isPlanExhausted && reset !== null ? reset : wallMs(Math.ceil(now + (waitMs ?? maxWaitMs)));
+    return { type: 'quota', why: { code: 'usage-limit', said: excerpt }, until };
   }
-  return { ...passing(`the API asks to wait (${said})`), waitMs };
+  return { ...transientFailure(`the API asks to wait (${excerpt})`), waitMs };
 }
 
-/** When a plan's limit ends. The header is in seconds since the epoch. */
-function planReset(headers: Headers | undefined): WallMs | null {
+/** Returns when the plan's usage limit resets. The header is in seconds since the epoch. */
+function parsePlanReset(headers: Headers | undefined): WallMs | null {
   const seconds = Number(headers?.get('anthropic-ratelimit-unified-reset') || Number.NaN);
   return Number.isFinite(seconds) ? wallMs(Math.ceil(seconds * 1_000)) : null;
 }
 
-/** `retry-after` is a number of seconds or a date. */
-function retryAfterMs(headers: Headers | undefined, now: WallMs): number | null {
-  const given = headers?.get('retry-after') ?? null;
-  if (given === null || given === '') return null;
-  const seconds = Number(given);
-  const ms = Number.isFinite(seconds) ? seconds * 1_000 : Date.parse(given) - now;
+/** Parses the `retry-after` header, which is a number of seconds or a date. */
+function parseRetryAfterMs(headers: Headers | undefined, now: WallMs): number | null {
+  const header = headers?.get('retry-after') ?? null;
+  if (header === null || header === '') return null;
+  const seconds = Number(header);
+  const ms = Number.isFinite(seconds) ? seconds * 1_000 : Date.parse(header) - now;
   return Number.isFinite(ms) ? Math.max(0, ms) : null;
 }
 

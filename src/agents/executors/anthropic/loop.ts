@@ -6,67 +6,73 @@ import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
-import { describeUse, detailOf, type Toolset } from './tools.ts';
-import { type AgentRequest, type Ended, maxText, type SaidWords, type Tell } from './wire.ts';
+import { describeToolUse, detailOf, type Toolset } from './tools.ts';
+import {
+  type AgentLoopOutcome,
+  type AgentRequest,
+  maxTextLength,
+  type NoteMessage,
+  type SendWireMessage,
+} from './wire.ts';
 
 const maxTokens = 32_000;
-/** The shortest time between two signs of life. */
-const aliveEveryMs = 250;
+/** Minimum time between two heartbeats. */
+const heartbeatIntervalMs = 250;
 
 /** A call that did not return a complete reply. */
 class CallFailed extends Error {}
 
-export interface LoopParts {
-  readonly order: AgentRequest;
+export interface AgentLoopDeps {
+  readonly request: AgentRequest;
   readonly client: Anthropic;
   readonly toolset: Toolset;
   readonly conversation: Conversation;
-  /** What people have said and the model has not heard. Grows while the loop runs. */
-  readonly said: SaidWords[];
-  readonly tell: Tell;
+  /** The user notes that have not been sent to the model yet. Grows while the loop runs. */
+  readonly pendingNotes: NoteMessage[];
+  readonly send: SendWireMessage;
 }
 
 /**
- * Runs the model and its tools in turns until the model finishes or a limit is reached. The SDK's tool runner makes the
- * turns. After a failed call, a new runner continues from the last complete reply.
+ * Alternates between model calls and tool calls until the model finishes or a limit is reached. The SDK's tool runner
+ * drives the turns. After a failed call, a new runner resumes from the last complete reply.
  */
 export class AgentLoop {
-  readonly #parts: LoopParts;
+  readonly #deps: AgentLoopDeps;
   #turnsLeft: number;
   /** Failed calls since the last complete reply. */
   #failures = 0;
-  #lastAliveMs = 0;
-  /** The ends of the work so far. After an earlier one, a person said more. */
+  #lastHeartbeatMs = 0;
+  /** The model's final messages. There are several if a user sent a note after the model had finished. */
   readonly #summaries: string[] = [];
 
-  constructor(parts: LoopParts) {
-    this.#parts = parts;
-    this.#turnsLeft = parts.order.turns;
+  constructor(deps: AgentLoopDeps) {
+    this.#deps = deps;
+    this.#turnsLeft = deps.request.turns;
   }
 
-  async run(): Promise<Ended> {
+  async run(): Promise<AgentLoopOutcome> {
     for (;;) {
       try {
-        const ended = this.#limitReached() ?? (await this.#takeTurns());
-        if (ended !== null) return ended;
+        const outcome = this.#checkTurnLimit() ?? (await this.#runTurns());
+        if (outcome !== null) return outcome;
       } catch (error) {
         if (!(error instanceof CallFailed)) throw error;
-        const ended = await this.#recover(error.cause);
-        if (ended !== null) return ended;
+        const outcome = await this.#recover(error.cause);
+        if (outcome !== null) return outcome;
       }
     }
   }
 
-  #limitReached(): Ended | null {
-    const { order } = this.#parts;
-    return this.#turnsLeft > 0 ? null : failed(`the agent did not finish within ${order.turns} turns, its limit`);
+  #checkTurnLimit(): AgentLoopOutcome | null {
+    const { request } = this.#deps;
+    return this.#turnsLeft > 0 ? null : failed(`the agent did not finish within ${request.turns} turns, its limit`);
   }
 
-  /** Null if the loop should continue with a new runner. */
-  async #takeTurns(): Promise<Ended | null> {
-    const { order, client, toolset, conversation } = this.#parts;
+  /** Runs turns with one tool runner. Returns null if the loop should continue with a new runner. */
+  async #runTurns(): Promise<AgentLoopOutcome | null> {
+    const { request, client, toolset, conversation } = this.#deps;
     const runner = client.beta.messages.toolRunner({
-      model: order.model,
+      model: request.model,
       max_tokens: maxTokens,
       // Two cache breakpoints: one after the system prompt, which never changes, and one that the API moves along with
       // the end of the conversation.
@@ -76,37 +82,37 @@ export class AgentLoop {
       messages: [...conversation.messages],
       max_iterations: this.#turnsLeft,
       stream: true,
-      // The conversation stays in this program, not on a server.
+      // Keep the conversation in this process, not on the server.
       thread: false,
     });
     for await (const stream of runner) {
-      const reply = await this.#replyOf(stream);
-      const content = keptOf(reply);
+      const reply = await this.#awaitReply(stream);
+      const content = blocksForHistory(reply);
       // The API sometimes returns an empty reply, but does not accept an empty message.
       if (content.length > 0) await conversation.add({ role: 'assistant', content });
-      this.#tellOf(reply);
-      if (!isGoingOn(reply)) return this.#afterLast(reply);
+      this.#reportReply(reply);
+      if (!needsAnotherTurn(reply)) return this.#handleFinalReply(reply);
       const results = await runner.generateToolResponse();
       if (results !== null) await conversation.add(results);
-      const ended = this.#limitReached();
-      if (ended !== null) return ended;
-      if (results !== null && (await this.#hear())) return null;
+      const outcome = this.#checkTurnLimit();
+      if (outcome !== null) return outcome;
+      if (results !== null && (await this.#deliverNotes())) return null;
     }
     return null;
   }
 
-  /** Adds what people have said to the conversation. False if that is nothing. */
-  async #hear(): Promise<boolean> {
-    const { conversation, said, tell } = this.#parts;
-    const words = said.splice(0);
-    if (words.length === 0) return false;
-    await conversation.add({ role: 'user', content: words.map(({ text }) => text).join('\n') });
-    for (const { key } of words) tell({ type: 'heard', key });
+  /** Adds pending user notes to the conversation. Returns false if there are none. */
+  async #deliverNotes(): Promise<boolean> {
+    const { conversation, pendingNotes, send } = this.#deps;
+    const notes = pendingNotes.splice(0);
+    if (notes.length === 0) return false;
+    await conversation.add({ role: 'user', content: notes.map(({ text }) => text).join('\n') });
+    for (const { key } of notes) send({ type: 'heard', key });
     return true;
   }
 
-  async #replyOf(stream: BetaMessageStream): Promise<BetaMessage> {
-    stream.on('streamEvent', () => this.#sayAlive());
+  async #awaitReply(stream: BetaMessageStream): Promise<BetaMessage> {
+    stream.on('streamEvent', () => this.#sendHeartbeat());
     try {
       const reply = await stream.finalMessage();
       if (reply.stop_reason === null) throw new Error('the stream ended too early');
@@ -119,51 +125,55 @@ export class AgentLoop {
   }
 
   /** Handles a reply that calls no tool or was cut off. */
-  async #afterLast({ stop_reason, stop_details, content }: BetaMessage): Promise<Ended | null> {
-    const { conversation } = this.#parts;
+  async #handleFinalReply({ stop_reason, stop_details, content }: BetaMessage): Promise<AgentLoopOutcome | null> {
+    const { conversation } = this.#deps;
     const text = content.flatMap((block) => (block.type === 'text' ? [block.text] : [])).join('\n');
     switch (stop_reason) {
       case 'end_turn':
       case 'stop_sequence': {
         if (text.trim() !== '') this.#summaries.push(text.trim());
-        if (await this.#hear()) return null;
+        if (await this.#deliverNotes()) return null;
         const summary = this.#summaries.join('\n\n');
-        return { type: 'finished', summary: summary === '' ? null : clip(summary, maxText) };
+        return { type: 'finished', summary: summary === '' ? null : clip(summary, maxTextLength) };
       }
       case 'max_tokens':
-        await conversation.object(
+        await conversation.rejectReply(
           'Your reply was cut off: it was too long. Nothing that it asked for was done. Go on in shorter steps.',
         );
         return null;
       case 'model_context_window_exceeded':
-        await conversation.object(
+        await conversation.rejectReply(
           'Your reply was cut off: the conversation had become too long. Nothing that it asked for was done. Go on.',
         );
-        return (await conversation.shorten()) ? null : this.#startAgain('the conversation is too long for the model');
+        return (await conversation.compact())
+          ? null
+          : this.#restartConversation('the conversation is too long for the model');
       case 'refusal':
-        return this.#startAgain(`the model refused: ${stop_details?.explanation ?? (text || 'it gave no reason')}`);
+        return this.#restartConversation(
+          `the model refused: ${stop_details?.explanation ?? (text || 'it gave no reason')}`,
+        );
       default:
         return failed(`the model stopped, for the reason \`${stop_reason}\``);
     }
   }
 
-  /** Handles a failed call. Null if the call should be retried. */
-  async #recover(error: unknown): Promise<Ended | null> {
-    const { order, conversation, tell } = this.#parts;
+  /** Handles a failed call. Returns null if the call should be retried. */
+  async #recover(error: unknown): Promise<AgentLoopOutcome | null> {
+    const { request, conversation, send } = this.#deps;
     const failure = classifyFailure(error, wallMs(Date.now()));
     switch (failure.type) {
       case 'final':
         return failed(failure.reason);
       case 'refused':
-        return this.#startAgain(failure.reason);
+        return this.#restartConversation(failure.reason);
       case 'quota':
         return failure;
       case 'too-long':
-        tell({ type: 'progress', text: 'the conversation has become too long: forgetting what is long past' });
-        if (await conversation.shorten()) return null;
-        return this.#startAgain(`the conversation is too long (${failure.reason})`);
+        send({ type: 'progress', text: 'the conversation has become too long: forgetting what is long past' });
+        if (await conversation.compact()) return null;
+        return this.#restartConversation(`the conversation is too long (${failure.reason})`);
       case 'passing': {
-        const pauseMs = order.backoffMs[this.#failures];
+        const pauseMs = request.backoffMs[this.#failures];
         if (pauseMs === undefined) return failed(`${failure.reason}; tried ${this.#failures + 1} times`);
         this.#failures += 1;
         await this.#wait(failure.waitMs ?? pauseMs, failure.reason);
@@ -173,61 +183,62 @@ export class AgentLoop {
   }
 
   /**
-   * The reason may lie in the history, and every later attempt would fail in the same way. So a new conversation goes on
-   * with the work, once. Null if it does.
+   * Restarts with a new conversation, at most once: if the history caused the failure, every later attempt would fail
+   * too. Returns null if the loop should continue.
    */
-  #startAgain(reason: string): Ended | null {
-    const { conversation, tell } = this.#parts;
+  #restartConversation(reason: string): AgentLoopOutcome | null {
+    const { conversation, send } = this.#deps;
     if (!conversation.restart()) return failed(reason);
-    tell({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxText) });
+    send({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxTextLength) });
     return null;
   }
 
-  async #wait(ms: number, why: string): Promise<void> {
-    const { tell } = this.#parts;
-    const again = `try ${this.#failures + 1} of ${this.#parts.order.backoffMs.length + 1} in ${Math.ceil(ms / 1_000)} s`;
-    tell({ type: 'progress', text: clip(`${why}: ${again}`, maxText) });
-    for (let leftMs = ms; leftMs > 0; leftMs -= aliveEveryMs) {
-      await sleep(Math.min(leftMs, aliveEveryMs));
-      tell({ type: 'alive' });
+  async #wait(ms: number, reason: string): Promise<void> {
+    const { send } = this.#deps;
+    const retryText = `try ${this.#failures + 1} of ${this.#deps.request.backoffMs.length + 1} in ${Math.ceil(ms / 1_000)} s`;
+    send({ type: 'progress', text: clip(`${reason}: ${retryText}`, maxTextLength) });
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= heartbeatIntervalMs) {
+      await sleep(Math.min(remainingMs, heartbeatIntervalMs));
+      send({ type: 'alive' });
     }
   }
 
-  #tellOf({ content }: BetaMessage): void {
+  #reportReply({ content }: BetaMessage): void {
     for (const block of content) {
-      if (block.type === 'text') this.#tellOfText(block.text.trim());
-      if (block.type === 'tool_use') this.#tellOfUse(block);
+      if (block.type === 'text') this.#reportText(block.text.trim());
+      if (block.type === 'tool_use') this.#reportToolUse(block);
     }
   }
 
   /** The first line is shown as the agent's progress. */
-  #tellOfText(text: string): void {
+  #reportText(text: string): void {
     if (text === '') return;
     for (const [i, line] of text.split('\n').entries()) {
-      this.#parts.tell({ type: i === 0 ? 'progress' : 'said', text: clip(line, maxText) });
+      this.#deps.send({ type: i === 0 ? 'progress' : 'said', text: clip(line, maxTextLength) });
     }
   }
 
-  #tellOfUse(use: BetaToolUseBlock): void {
-    const { toolset, tell } = this.#parts;
-    if (toolset.isAllowed(use.name)) return tell({ type: 'progress', text: describeUse(use) });
-    tell({ type: 'denied', tool: clip(use.name, 200), detail: detailOf(use.input) });
+  #reportToolUse(toolUse: BetaToolUseBlock): void {
+    const { toolset, send } = this.#deps;
+    if (toolset.isAllowed(toolUse.name)) return send({ type: 'progress', text: describeToolUse(toolUse) });
+    send({ type: 'denied', tool: clip(toolUse.name, 200), detail: detailOf(toolUse.input) });
   }
 
-  #sayAlive(): void {
-    if (performance.now() - this.#lastAliveMs < aliveEveryMs) return;
-    this.#lastAliveMs = performance.now();
-    this.#parts.tell({ type: 'alive' });
+  #sendHeartbeat(): void {
+    if (performance.now() - this.#lastHeartbeatMs < heartbeatIntervalMs) return;
+    this.#lastHeartbeatMs = performance.now();
+    this.#deps.send({ type: 'alive' });
   }
 }
 
 /**
- * The part of a reply that later calls may contain. A refusal would cause the next one, and the API does not accept
- * thinking that was cut off before its signature.
+ * Returns the blocks of a reply that belong in the history. Drops a refusal, which would cause another refusal. Drops
+ * thinking that was cut off before its signature, which the API rejects.
  */
-const keptOf = ({ content, stop_reason }: BetaMessage): BetaContentBlock[] =>
+const blocksForHistory = ({ content, stop_reason }: BetaMessage): BetaContentBlock[] =>
   stop_reason === 'refusal' ? [] : content.filter((block) => block.type !== 'thinking' || block.signature !== '');
 
-const isGoingOn = ({ stop_reason }: BetaMessage): boolean => stop_reason === 'tool_use' || stop_reason === 'pause_turn';
+const needsAnotherTurn = ({ stop_reason }: BetaMessage): boolean =>
+  stop_reason === 'tool_use' || stop_reason === 'pause_turn';
 
-const failed = (reason: string): Ended => ({ type: 'failed', reason: clip(reason, maxText) });
+const failed = (reason: string): AgentLoopOutcome => ({ type: 'failed', reason: clip(reason, maxTextLength) });

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { BetaMessageParam } from '@anthropic-ai/sdk/resources/beta';
 import { z } from 'zod';
 
-/** The conversation of a task, in the folder that is saved with the work. */
-const fileIn = (folder: string): string => join(folder, 'session.json');
+/** Returns the path of the session file. The folder is saved with each checkpoint. */
+const sessionFilePath = (folder: string): string => join(folder, 'session.json');
 /** Larger than any model's context. */
-const maxBytes = 48 * 1024 * 1024;
+const maxSessionBytes = 48 * 1024 * 1024;
 
 const blockSchema = z.looseObject({ type: z.string() });
 const sessionSchema = z.object({
@@ -17,13 +17,13 @@ const sessionSchema = z.object({
       z.object({ role: z.enum(['user', 'assistant']), content: z.union([z.string(), z.array(blockSchema).min(1)]) }),
     )
     .min(1),
-  /** What came before the messages. Earlier versions of the program did not save it. */
+  /** The system prompt and tools that precede the messages. Missing in files from older versions. */
   opening: z
     .object({
       system: z.string(),
-      /** A hash of their definitions. */
+      /** A hash of the tool definitions. */
       tools: z.string(),
-      /** The instructions that apply now: the system prompt, or what a later message put in its place. */
+      /** The current instructions: the system prompt, or the later message that replaced it. */
       instructions: z.string(),
     })
     .optional(),
@@ -35,13 +35,13 @@ export interface Session {
   readonly opening?: z.infer<typeof sessionSchema>['opening'];
 }
 
-/** Null if there is no readable session. */
+/** Returns null if the session file is missing or invalid. */
 export async function loadSession(folder: string): Promise<Session | null> {
-  const file = fileIn(folder);
+  const file = sessionFilePath(folder);
   try {
-    if ((await stat(file)).size > maxBytes) return null;
+    if ((await stat(file)).size > maxSessionBytes) return null;
     const { messages, ...session } = sessionSchema.parse(JSON.parse(await readFile(file, 'utf8')));
-    // The API checks the types of the blocks.
+    // The cast is safe enough: the API validates the blocks.
     return { ...session, messages: messages as unknown as readonly BetaMessageParam[] };
   } catch {
     return null;
@@ -49,7 +49,7 @@ export async function loadSession(folder: string): Promise<Session | null> {
 }
 
 export async function saveSession(folder: string, session: Session): Promise<void> {
-  const file = fileIn(folder);
+  const file = sessionFilePath(folder);
   await mkdir(folder, { recursive: true });
   await writeFile(`${file}.next`, JSON.stringify({ version: 1, ...session }));
   await rename(`${file}.next`, file);

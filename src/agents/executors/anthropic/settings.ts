@@ -1,47 +1,47 @@
 import { customHeaders } from '../gate/gate-headers.ts';
-import { modelOf, type OwnModel, ownModel } from '../own-model.ts';
+import { type SelfHostedModel, selectModel, selfHostedModelFromEnv } from '../own-model.ts';
 
-const ownUrl = 'https://api.anthropic.com';
+const defaultBaseUrl = 'https://api.anthropic.com';
 
-/** Own servers need no key, or any. */
-const anyKey = 'none';
+/** Self-hosted servers need no key, or accept any key. */
+const placeholderKey = 'none';
 
 export type AnthropicSettings = ReturnType<typeof anthropicSettings>;
 
-/** What the `anthropic` executor takes from the environment. */
+/** Reads the settings of the `anthropic` executor from the environment. */
 export function anthropicSettings(env: Readonly<Record<string, string | undefined>>) {
-  const own = ownModel(env);
+  const selfHosted = selfHostedModelFromEnv(env);
   return {
-    apiKey: env.ANTHROPIC_API_KEY || (own === null ? null : env.ANTHROPIC_AUTH_TOKEN || anyKey),
+    apiKey: env.ANTHROPIC_API_KEY || (selfHosted === null ? null : env.ANTHROPIC_AUTH_TOKEN || placeholderKey),
     headers: customHeaders(env),
-    baseUrl: env.ANTHROPIC_BASE_URL || ownUrl,
-    ownModel: own,
-    /** Pauses before the second, third, … try of a call, in milliseconds. */
+    baseUrl: env.ANTHROPIC_BASE_URL || defaultBaseUrl,
+    ownModel: selfHosted,
+    /** Delays between the retries of a call. */
     backoffMs: [1_000, 3_000, 8_000, 20_000, 45_000],
   };
 }
 
 const defaultModel = 'claude-sonnet-5-6';
 
-/** The names that specialists use for models, as in Claude Code, and the current ids. */
+/** Maps the model aliases that specialists use (the same as in Claude Code) to current model ids. */
 const aliases: Readonly<Record<string, string>> = {
   opus: 'claude-opus-5-6',
   sonnet: 'claude-sonnet-5-6',
   haiku: 'claude-haiku-5-5',
   fable: 'claude-fable-5-2',
-  // Not every account has a better one.
+  // Opus, because some accounts have no access to a better model.
   best: 'claude-opus-5-6',
-  // Opus only plans, which agents do not do as a step of its own.
+  // `opusplan` uses Opus only for planning, and these agents have no separate planning step.
   opusplan: defaultModel,
   default: defaultModel,
   inherit: defaultModel,
 };
 
 /**
- * Returns a model's id. An alias is resolved, null means the default, and anything else is already an id. `[1m]` asks
- * Claude Code for a long context, and the API does not know it.
+ * Resolves an alias or null (the default) to a model id. Strips the suffix `[1m]`, which selects a long context in
+ * Claude Code but is unknown to the API.
  */
-export function modelId(asked: string | null, own: OwnModel | null = null): string {
-  const model = modelOf(asked, own)?.replace(/\[1m\]$/i, '') ?? defaultModel;
+export function resolveModelId(requested: string | null, selfHosted: SelfHostedModel | null = null): string {
+  const model = selectModel(requested, selfHosted)?.replace(/\[1m\]$/i, '') ?? defaultModel;
   return aliases[model] ?? model;
 }

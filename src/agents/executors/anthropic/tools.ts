@@ -4,9 +4,9 @@ import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/
 import { oneLine } from '../../../base/lines.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
 
-/** How much of a long result is kept at its beginning and again at its end, in characters. */
-const keptHalf = 32 * 1024;
-const detailLength = 200;
+/** A long tool result is truncated to this many characters at its start, and as many at its end. */
+const headTailLength = 32 * 1024;
+const maxDetailLength = 200;
 
 export interface Toolset {
   readonly tools: readonly BetaRunnableTool[];
@@ -14,20 +14,23 @@ export interface Toolset {
   close(): Promise<void>;
 }
 
-/** As in a specialist. */
-type Rules = Pick<Specialist, 'tools' | 'disallowedTools'>;
+type ToolRules = Pick<Specialist, 'tools' | 'disallowedTools'>;
 
 /**
- * The SDK's own agent tools, limited to the allowed ones. Names are as in Claude Code; upper and lower case do not
- * matter. A name with a restriction (`Bash(git:*)`) allows nothing, because this executor could not enforce the
- * restriction. For the same reason, `Bash(rm:*)` among the disallowed ones takes the whole tool away.
+ * Creates the SDK's agent tools that the rules allow. Names are those of Claude Code, and case-insensitive. This
+ * executor cannot enforce restrictions. So an allow rule like `Bash(git:*)` allows nothing, and a deny rule like
+ * `Bash(rm:*)` removes the whole tool.
  */
-export function toolsFor(cwd: string, { tools: allowed, disallowedTools }: Rules, commandMs: number): Toolset {
-  const names = allowed === null ? null : new Set(allowed.map((name) => name.toLowerCase()));
+export function createToolset(
+  cwd: string,
+  { tools: allowed, disallowedTools }: ToolRules,
+  commandTimeoutMs: number,
+): Toolset {
+  const allowedNames = allowed === null ? null : new Set(allowed.map((name) => name.toLowerCase()));
   const denied = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
   const tools = betaAgentToolset20260401({ workdir: cwd })
-    .filter((tool) => (names === null || names.has(nameOf(tool))) && !denied.has(nameOf(tool)))
-    .map((tool) => bounded(tool, commandMs));
+    .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !denied.has(nameOf(tool)))
+    .map((tool) => withLimits(tool, commandTimeoutMs));
   return {
     tools,
     isAllowed: (name) => tools.some((tool) => nameOf(tool) === name),
@@ -40,39 +43,42 @@ export function toolsFor(cwd: string, { tools: allowed, disallowedTools }: Rules
 const nameOf = (tool: BetaRunnableTool): string => ('name' in tool ? tool.name : '');
 
 /**
- * Limits the time of a command and the length of a result. A command that hangs then fails alone and does not end the
- * run.
+ * Wraps a tool to limit its run time and the length of its result. A hanging command then fails without ending the run.
  */
-function bounded(tool: BetaRunnableTool, commandMs: number): BetaRunnableTool {
+function withLimits(tool: BetaRunnableTool, commandTimeoutMs: number): BetaRunnableTool {
   const run: BetaRunnableTool['run'] = async (input, context) => {
     try {
-      return clipped(await tool.run(nameOf(tool) === 'bash' ? inTime(input, commandMs) : input, context));
+      return truncateMiddle(
+        await tool.run(nameOf(tool) === 'bash' ? capTimeout(input, commandTimeoutMs) : input, context),
+      );
     } catch (error) {
-      throw error instanceof ToolError ? new ToolError(clipped(error.content)) : error;
+      throw error instanceof ToolError ? new ToolError(truncateMiddle(error.content)) : error;
     }
   };
   return { ...tool, run };
 }
 
-const inTime = (input: { readonly timeout_ms?: unknown }, commandMs: number) =>
-  typeof input.timeout_ms === 'number' && input.timeout_ms > commandMs ? { ...input, timeout_ms: commandMs } : input;
+const capTimeout = (input: { readonly timeout_ms?: unknown }, commandTimeoutMs: number) =>
+  typeof input.timeout_ms === 'number' && input.timeout_ms > commandTimeoutMs
+    ? { ...input, timeout_ms: commandTimeoutMs }
+    : input;
 
-function clipped<Content>(content: Content): Content | string {
-  if (typeof content !== 'string' || content.length <= 2 * keptHalf) return content;
-  const left = content.length - 2 * keptHalf;
-  return `${content.slice(0, keptHalf)}\n[… ${left} characters are left out …]\n${content.slice(-keptHalf)}`;
+function truncateMiddle<Content>(content: Content): Content | string {
+  if (typeof content !== 'string' || content.length <= 2 * headTailLength) return content;
+  const omitted = content.length - 2 * headTailLength;
+  return `${content.slice(0, headTailLength)}\n[… ${omitted} characters are left out …]\n${content.slice(-headTailLength)}`;
 }
 
-/** For people: `Bash: npm test`. */
-export function describeUse({ name, input }: { readonly name: string; readonly input: unknown }): string {
+/** Formats a tool call for users, for example `Bash: npm test`. */
+export function describeToolUse({ name, input }: { readonly name: string; readonly input: unknown }): string {
   const detail = detailOf(input);
   return `${name.charAt(0).toUpperCase()}${name.slice(1)}${detail === '' ? '' : `: ${detail}`}`;
 }
 
-/** The part of a tool's input that best describes the call. */
+/** Returns the part of a tool's input that best describes the call. */
 export function detailOf(input: unknown): string {
   const fields = typeof input === 'object' && input !== null ? (input as Readonly<Record<string, unknown>>) : {};
   const { command, file_path: path, pattern } = fields;
-  const told = [command, path, pattern].find((one) => typeof one === 'string') ?? JSON.stringify(input) ?? '';
-  return oneLine(String(told), detailLength);
+  const detail = [command, path, pattern].find((value) => typeof value === 'string') ?? JSON.stringify(input) ?? '';
+  return oneLine(String(detail), maxDetailLength);
 }

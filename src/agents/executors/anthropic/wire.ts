@@ -2,15 +2,15 @@ import { z } from 'zod';
 import { apiRefusalSchema } from '../../../protocol/causes.ts';
 import { wallMsSchema } from '../../../protocol/values/ids.ts';
 
-/** The order that the agent program gets in a file, as one JSON text. It does not contain the API key. */
-export const orderSchema = z.object({
-  /** The key gate's URL, and the pass that it accepts in place of a key. */
+/** The request that the agent process reads from a JSON file. It does not contain the API key. */
+export const agentRequestSchema = z.object({
+  /** The API proxy's URL. `pass` is the session token that the proxy accepts in place of a key. */
   baseUrl: z.string(),
   pass: z.string(),
   model: z.string(),
   /** The specialist's prompt; empty for a general agent. */
   specialist: z.string(),
-  /** Names as in Claude Code; null for all tools. */
+  /** The allowed tools, named as in Claude Code. Null allows all tools. */
   tools: z.array(z.string()).nullable(),
   disallowedTools: z.array(z.string()),
   prompt: z.string(),
@@ -22,14 +22,17 @@ export const orderSchema = z.object({
   commandMs: z.number(),
   backoffMs: z.array(z.number()),
 });
-export type AgentRequest = z.infer<typeof orderSchema>;
+export type AgentRequest = z.infer<typeof agentRequestSchema>;
 
-/** What a person says while the agent works, as one line of JSON on standard input. */
-export const wordsSchema = z.object({ key: z.string(), text: z.string() });
-export type SaidWords = z.infer<typeof wordsSchema>;
+/** A user's note to the running agent, sent as one JSON line on stdin. */
+export const noteMessageSchema = z.object({ key: z.string(), text: z.string() });
+export type NoteMessage = z.infer<typeof noteMessageSchema>;
 
-/** In characters. Lines longer than 64 KiB arrive in pieces, and JSON may need six characters for one (`\u001b`). */
-export const maxText = 8_000;
+/**
+ * JSON may escape one character as six (`\u001b`), and lines over 64 KiB arrive in several chunks. This limit keeps a
+ * message in one chunk.
+ */
+export const maxTextLength = 8_000;
 const textSchema = z.string().max(64 * 1024);
 
 const outcomeSchema = z.discriminatedUnion('type', [
@@ -39,14 +42,14 @@ const outcomeSchema = z.discriminatedUnion('type', [
 ]);
 
 /**
- * What the agent program writes to standard output, one JSON text per line. Anything that the agent starts can write
+ * The JSON lines that the agent process writes to stdout. They are untrusted: any child process of the agent can write
  * there too.
  */
-export const lineSchema = z.discriminatedUnion('type', [
-  /** Says only that the model is still sending: a stalled stream is detected by silence. */
+export const wireMessageSchema = z.discriminatedUnion('type', [
+  /** A heartbeat while the model is still streaming. A stalled stream is detected by silence. */
   z.object({ type: z.literal('alive') }),
   z.object({ type: z.literal('progress'), text: textSchema }),
-  /** These words are in the conversation now. */
+  /** Acknowledges that the note with this key is now in the conversation. */
   z.object({ type: z.literal('heard'), key: z.string().max(100) }),
   /** A line of the model's text. */
   z.object({ type: z.literal('said'), text: textSchema }),
@@ -54,14 +57,14 @@ export const lineSchema = z.discriminatedUnion('type', [
   /** Always the last line. */
   z.object({ type: z.literal('ended'), outcome: outcomeSchema }),
 ]);
-export type WireMessage = z.infer<typeof lineSchema>;
-export type Ended = Extract<WireMessage, { type: 'ended' }>['outcome'];
-export type Tell = (line: WireMessage) => void;
+export type WireMessage = z.infer<typeof wireMessageSchema>;
+export type AgentLoopOutcome = Extract<WireMessage, { type: 'ended' }>['outcome'];
+export type SendWireMessage = (line: WireMessage) => void;
 
-/** Null for an unknown line: a newer program may send other types. */
-export function parseLine(text: string): WireMessage | null {
+/** Returns null for an invalid or unknown line. A newer agent version may send other types. */
+export function parseWireMessage(text: string): WireMessage | null {
   try {
-    return lineSchema.safeParse(JSON.parse(text)).data ?? null;
+    return wireMessageSchema.safeParse(JSON.parse(text)).data ?? null;
   } catch {
     return null;
   }

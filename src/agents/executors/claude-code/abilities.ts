@@ -1,72 +1,72 @@
 import { run } from '../../../base/run.ts';
-import { Asked } from '../cli/asked.ts';
-import type { AgentProgram } from '../cli/program.ts';
-import { type Product, versionIn } from '../cli/version.ts';
-import type { Unusable } from '../executor.ts';
-import type { OwnCli } from './settings.ts';
+import { ProbeCache } from '../cli/asked.ts';
+import type { AgentExecutable } from '../cli/program.ts';
+import { type CliProduct, parseCliVersion } from '../cli/version.ts';
+import type { UnusableReason } from '../executor.ts';
+import type { UserClaudeCli } from './settings.ts';
 
-/** What one version of the CLI can do, by its own account. */
+/** The capabilities that one version of the CLI reports. */
 export interface CliCapabilities {
-  /** `2.1.356` */
+  /** For example, `2.1.356`. */
   readonly version: string;
-  /** Whether the CLI has this option. */
-  knows(option: string): boolean;
+  /** Whether the CLI supports this option. */
+  supports(option: string): boolean;
 }
 
-export const claudeCode: Product = {
+export const claudeCode: CliProduct = {
   name: 'Claude Code',
   program: 'claude',
-  variable: 'CLAUDE_CODE_PATH',
+  pathVariable: 'CLAUDE_CODE_PATH',
   install: 'npm install -g @anthropic-ai/claude-code',
   update: 'claude update',
-  oldest: '2.1.290',
-  tested: [2, 1],
+  minVersion: '2.1.290',
+  maxTestedVersion: [2, 1],
 };
 
-/** The CLI documents these, but its help does not list them. They are used until the CLI refuses them. */
-const unlisted = ['--append-system-prompt-file', '--max-turns'];
+/** Documented options that `--help` does not list. They are used until the CLI rejects them. */
+const unlistedOptions = ['--append-system-prompt-file', '--max-turns'];
 
-/** Asks the CLI for its version and options. */
-export class AskedAbilities {
-  readonly #own: Pick<OwnCli, 'home' | 'env'>;
-  readonly #asked = new Asked((file) => this.#ask(file));
-  /** Options that the CLI has refused, although it seemed to know them. */
-  readonly #refused = new Set<string>();
+/** Probes the CLI for its version and options, and caches the result. */
+export class ClaudeCapabilityProbe {
+  readonly #userCli: Pick<UserClaudeCli, 'home' | 'env'>;
+  readonly #cache = new ProbeCache((file) => this.#probe(file));
+  /** Options that the CLI rejected, although it appeared to support them. */
+  readonly #rejectedOptions = new Set<string>();
 
-  constructor(own: Pick<OwnCli, 'home' | 'env'>) {
-    this.#own = own;
+  constructor(userCli: Pick<UserClaudeCli, 'home' | 'env'>) {
+    this.#userCli = userCli;
   }
 
-  of({ file }: AgentProgram): Promise<CliCapabilities | Unusable> {
-    return this.#asked.of(file);
+  get({ file }: AgentExecutable): Promise<CliCapabilities | UnusableReason> {
+    return this.#cache.get(file);
   }
 
   /**
-   * Takes note of an option that the CLI has refused, and returns whether it is worth trying again without it. The help
-   * does not list all options, and a script may start another version than before.
+   * Records that the CLI rejected an option. Returns true the first time, when a retry without it may help. The probe
+   * can be wrong: `--help` omits some options, and a wrapper script may start a different version.
    */
-  refuse(option: string): boolean {
-    if (this.#refused.has(option)) return false;
-    this.#refused.add(option);
+  markUnsupported(option: string): boolean {
+    if (this.#rejectedOptions.has(option)) return false;
+    this.#rejectedOptions.add(option);
     return true;
   }
 
-  async #ask(file: string): Promise<CliCapabilities | Unusable> {
-    this.#refused.clear();
-    const [told, help] = await Promise.all([this.#run(file, ['--version']), this.#run(file, ['--help'])]);
-    const version = versionIn(claudeCode, file, told);
+  async #probe(file: string): Promise<CliCapabilities | UnusableReason> {
+    this.#rejectedOptions.clear();
+    const [versionOutput, help] = await Promise.all([this.#run(file, ['--version']), this.#run(file, ['--help'])]);
+    const version = parseCliVersion(claudeCode, file, versionOutput);
     if (typeof version !== 'string') return version;
-    const listed = new Set(help.stdout.match(/--[a-zA-Z][\w-]*/g));
-    const has = (option: string): boolean => listed.has(option) || unlisted.includes(option);
-    return { version, knows: (option) => has(option) && !this.#refused.has(option) };
+    const listedOptions = new Set(help.stdout.match(/--[a-zA-Z][\w-]*/g));
+    const isDocumented = (option: string): boolean => listedOptions.has(option) || unlistedOptions.includes(option);
+    return { version, supports: (option) => isDocumented(option) && !this.#rejectedOptions.has(option) };
   }
 
   #run(file: string, args: readonly string[]) {
-    const { home, env } = this.#own;
+    const { home, env } = this.#userCli;
     return run(file, args, { cwd: home, env });
   }
 }
 
-/** The option that the CLI says it does not have; null if it has said nothing like this. */
-export const refusedOption = (said: string): string | null =>
-  /^error: unknown option '(--[\w-]+)'/m.exec(said)?.[1] ?? null;
+/** Returns the option named in the CLI's "unknown option" error, or null if there is no such error. */
+export const parseUnknownOption = (stderr: string): string | null =>
+  /^error: unknown option '(--[\w-]+)'/m.exec(stderr)?.[1] ?? null;

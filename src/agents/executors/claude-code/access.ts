@@ -1,86 +1,86 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Needs } from '../../../sandbox/sandbox.ts';
+import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ExecutorContext } from '../executor.ts';
-import type { KeyGate } from '../gate/gate-server.ts';
+import type { ApiProxy } from '../gate/gate-server.ts';
 import { linkConversations } from './plan.ts';
-import type { ClaudeCodeSettings, Plan } from './settings.ts';
+import type { ClaudeCodeSettings, ClaudePlanLogin } from './settings.ts';
 
-/** How one run of the CLI gets to the model, and where it keeps its conversations. */
+/** How one run of the CLI reaches the model, and where it stores its conversations. */
 export interface ClaudeModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly options: readonly (readonly [name: string, ...values: string[]])[];
-  readonly needs: Pick<Needs, 'hosts' | 'login'>;
-  /** Removes what the run needed outside the attempt's folders. */
-  readonly leave: () => Promise<void>;
+  readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
+  /** Removes anything that the run created outside the attempt's folders. */
+  readonly cleanup: () => Promise<void>;
 }
 
-interface Places extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
-  /** A fresh folder of this run. */
+interface RunPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
+  /** A fresh folder for this run. */
   readonly folder: string;
-  /** Where the session keeps the CLI's conversations. */
+  /** The folder in the saved session that holds the CLI's conversations. */
   readonly projects: string;
 }
 
-const nothing = async (): Promise<void> => {};
+const noop = async (): Promise<void> => {};
 
 /**
- * The agent gets the gate's pass in place of the key. The variable is the same for gateways, because the CLI's bare mode
- * reads no other.
+ * Routes the CLI through the API proxy, with the session token in place of the key. ANTHROPIC_API_KEY is used even for
+ * gateways, because the CLI's bare mode reads no other variable.
  */
-export async function gateAccess(
-  { url, pass }: Pick<KeyGate, 'url' | 'pass'>,
-  places: Places,
+export async function setUpProxyAccess(
+  { url, pass: sessionToken }: Pick<ApiProxy, 'url' | 'pass'>,
+  paths: RunPaths,
 ): Promise<ClaudeModelAccess> {
-  await symlink(places.projects, join(places.folder, 'projects'));
+  await symlink(paths.projects, join(paths.folder, 'projects'));
   return {
-    env: { CLAUDE_CONFIG_DIR: places.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: pass },
+    env: { CLAUDE_CONFIG_DIR: paths.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: sessionToken },
     options: [],
     needs: { hosts: [new URL(url).host] },
-    leave: nothing,
+    cleanup: noop,
   };
 }
 
-const login = {
+const loginNeeds = {
   file: '.credentials.json',
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' },
 } as const;
-/** Files that show a login in the CLI's own environment or folders. */
-const ofProcesses = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
-/** The CLI calls the API and renews a login here. */
-const anthropic = ['api.anthropic.com', 'platform.claude.com'];
+/** Deny rules for the /proc files that would expose a login in the CLI's environment or folders. */
+const procDenyRules = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
+/** The hosts on which the CLI calls the API and refreshes its login. */
+const anthropicHosts = ['api.anthropic.com', 'platform.claude.com'];
 
 /**
- * The CLI talks to Anthropic itself, with its own login. It has to use the person's own folder: it renews the login
- * there, under a lock that it shares with all other runs and with the person. A copy would soon be out of date, and
- * renewing it would log the person out. The rules keep the agent's file tools away from the login; the sandbox does the
- * same for its shell.
+ * Lets the CLI call Anthropic directly with its own subscription login. The CLI must use the user's real config folder:
+ * it refreshes the login there, under a lock shared with all other runs and with the user. A copy would soon be stale,
+ * and refreshing it would log the user out. Deny rules keep the agent's file tools away from the login, and the sandbox
+ * does the same for its shell.
  */
-export async function planAccess(
-  type: Plan['type'],
-  { own, baseUrl }: Pick<ClaudeCodeSettings, 'own' | 'baseUrl'>,
-  places: Places,
+export async function setUpPlanAccess(
+  type: ClaudePlanLogin['type'],
+  { own: userCli, baseUrl }: Pick<ClaudeCodeSettings, 'own' | 'baseUrl'>,
+  paths: RunPaths,
 ): Promise<ClaudeModelAccess> {
-  const hosts = [...anthropic, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
+  const hosts = [...anthropicHosts, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
   if (type === 'oauth-token') {
-    await symlink(places.projects, join(places.folder, 'projects'));
+    await symlink(paths.projects, join(paths.folder, 'projects'));
     return {
-      env: { ...own.env, CLAUDE_CONFIG_DIR: places.folder },
-      options: [['--disallowedTools', ...ofProcesses]],
-      needs: { hosts, login: { ...login, folder: null, replaced: {} } },
-      leave: nothing,
+      env: { ...userCli.env, CLAUDE_CONFIG_DIR: paths.folder },
+      options: [['--disallowedTools', ...procDenyRules]],
+      needs: { hosts, login: { ...loginNeeds, folder: null, replaced: {} } },
+      cleanup: noop,
     };
   }
-  const { configDir } = own;
-  const secret = [`Read(/${configDir}/${login.file})`, `Edit(/${configDir}/**)`, ...ofProcesses];
+  const { configDir } = userCli;
+  const denyRules = [`Read(/${configDir}/${loginNeeds.file})`, `Edit(/${configDir}/**)`, ...procDenyRules];
   return {
-    env: own.env,
+    env: userCli.env,
     options: [
       ['--setting-sources', 'project,local'],
-      ['--disallowedTools', ...secret],
+      ['--disallowedTools', ...denyRules],
     ],
-    needs: { hosts, login: { ...login, folder: configDir, replaced: { projects: places.projects } } },
-    leave: places.isConfined ? nothing : await linkConversations(configDir, places.cwd, places.projects),
+    needs: { hosts, login: { ...loginNeeds, folder: configDir, replaced: { projects: paths.projects } } },
+    cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projects),
   };
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { epochSeconds, tokenCount } from '../figures.ts';
-import { ownAccountSchema } from '../gate/own-account.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../figures.ts';
+import { cliUsageReportSchema } from '../gate/own-account.ts';
 
 /** The parts of `--output-format stream-json` that the peer uses. Other types and fields are ignored. */
 const blockSchema = z.object({
@@ -14,19 +14,19 @@ const blockSchema = z.object({
   content: z.unknown().optional(),
 });
 export type Block = z.infer<typeof blockSchema>;
-const blocks = z.array(blockSchema).max(10_000);
+const blocksSchema = z.array(blockSchema).max(10_000);
 
 const assistantSchema = z.object({
   type: z.literal('assistant'),
-  message: z.object({ content: blocks }),
-  /** The kind of error, if the API has failed permanently. The CLI then wrote the text itself. */
+  message: z.object({ content: blocksSchema }),
+  /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
 });
 
 const userSchema = z.object({
   type: z.literal('user'),
-  message: z.object({ content: z.union([z.string(), blocks]) }),
-  // Set if the CLI repeats a message from its standard input, because the model gets it now.
+  message: z.object({ content: z.union([z.string(), blocksSchema]) }),
+  // Set when the CLI echoes a message from its stdin, at the moment the model receives it.
   isReplay: z.boolean().optional(),
   uuid: z.string().max(100).optional(),
 });
@@ -49,19 +49,19 @@ const systemSchema = z.object({
 
 /** The usage of one call, as the API reports it. */
 const callTokensSchema = z.object({
-  input_tokens: tokenCount.nullish(),
-  output_tokens: tokenCount.nullish(),
-  cache_creation_input_tokens: tokenCount.nullish(),
-  cache_read_input_tokens: tokenCount.nullish(),
+  input_tokens: tokenCountSchema.nullish(),
+  output_tokens: tokenCountSchema.nullish(),
+  cache_creation_input_tokens: tokenCountSchema.nullish(),
+  cache_read_input_tokens: tokenCountSchema.nullish(),
 });
 export type CallTokens = z.infer<typeof callTokensSchema>;
 
 /** The usage of one model in all calls of a run, as the CLI counts it. */
 const modelTokensSchema = z.object({
-  inputTokens: tokenCount,
-  outputTokens: tokenCount,
-  cacheCreationInputTokens: tokenCount,
-  cacheReadInputTokens: tokenCount,
+  inputTokens: tokenCountSchema,
+  outputTokens: tokenCountSchema,
+  cacheCreationInputTokens: tokenCountSchema,
+  cacheReadInputTokens: tokenCountSchema,
 });
 export type ModelTokens = z.infer<typeof modelTokensSchema>;
 
@@ -74,19 +74,19 @@ const streamSchema = z.object({
   }),
 });
 
-/** One limit of a plan. `utilization` is 1 when all of it is used. */
+/** One usage limit window of a subscription plan. `utilization` is 1 when the window is used up. */
 const windowSchema = z.object({
   utilization: z.number().min(0).optional().catch(undefined),
-  resetsAt: epochSeconds.optional(),
+  resetsAt: epochSecondsSchema.optional(),
 });
 
-const limitSchema = z.object({
+const rateLimitSchema = z.object({
   type: z.literal('rate_limit_event'),
   rate_limit_info: windowSchema.extend({
     status: z.string(),
-    /** All limits. Older versions describe only the one that is about to be reached. */
+    /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
     unifiedWindows: z.record(z.string(), windowSchema).catch({}),
-    /** The plan's limit is reached, but the person pays for more. */
+    /** True if the plan's limit is reached, but the user pays for overage. */
     isUsingOverage: z.boolean().optional(),
   }),
 });
@@ -100,8 +100,8 @@ const resultSchema = z.object({
   errors: z.array(z.string()).max(1_000).default([]),
   api_error_status: z.int().nullish(),
   terminal_reason: z.string().nullish(),
-  modelUsage: ownAccountSchema.catch({}),
-  /** Without the earlier runs of a resumed session. */
+  modelUsage: cliUsageReportSchema.catch({}),
+  /** The usage of this run alone, without the earlier runs of a resumed session. */
   model_usage_since_last_result: z.record(z.string(), modelTokensSchema).optional().catch(undefined),
   permission_denials: z
     .array(
@@ -121,10 +121,10 @@ const eventSchema = z.discriminatedUnion('type', [
   userSchema,
   systemSchema,
   streamSchema,
-  limitSchema,
+  rateLimitSchema,
   resultSchema,
 ]);
 export type ClaudeEvent = z.infer<typeof eventSchema>;
 
-/** Parses a line's JSON; null if it is not an event that the peer uses. */
+/** Validates a parsed line. Returns null if it is not an event that the peer uses. */
 export const parseEvent = (json: unknown): ClaudeEvent | null => eventSchema.safeParse(json).data ?? null;

@@ -2,23 +2,30 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
+import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/limited.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { type Driven, drive, type RunOutcome } from '../cli/driver.ts';
-import { declined, noted } from '../cli/output.ts';
-import { type AgentProgram, findProgram } from '../cli/program.ts';
-import { newerWarnings, unfit } from '../cli/version.ts';
-import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
-import { type Metered, meteredMessages } from '../gate/metered.ts';
-import { priceFactor } from '../gate/own-account.ts';
+import { type DrivableAgent, driveAgent, type RunOutcome } from '../cli/driver.ts';
+import { declineRun, meshLogEvent } from '../cli/output.ts';
+import { type AgentExecutable, findAgentExecutable } from '../cli/program.ts';
+import { unsupportedVersion, untestedVersionWarnings } from '../cli/version.ts';
+import type {
+  Executor,
+  ExecutorContext,
+  ExecutorEvent,
+  ExecutorOutcome,
+  UnusableReason,
+  Usability,
+} from '../executor.ts';
+import { type MeteredProxy, runMeteredMessages } from '../gate/metered.ts';
+import { priceCorrectionFactor } from '../gate/own-account.ts';
 import { PriceList } from '../gate/prices.ts';
-import type { Refusals } from '../gate/refusals.ts';
-import { contextOf, isFree, objectionTo, ownModelText } from '../own-model.ts';
-import { AskedAbilities, type CliCapabilities, claudeCode, refusedOption } from './abilities.ts';
-import { type ClaudeLaunchOptions, canHear, claudeCommand, messageLine } from './command.ts';
-import { loginFor, loginText } from './login.ts';
-import { outcomeOf } from './outcome.ts';
-import { savedSession } from './session.ts';
+import type { RefusalTracker } from '../gate/refusals.ts';
+import { fetchContextTokens, formatSelfHostedModel, isFreeModel, rejectSystemMessages } from '../own-model.ts';
+import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './abilities.ts';
+import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
+import { describeClaudeLogin, resolveClaudeLogin } from './login.ts';
+import { toClaudeOutcome } from './outcome.ts';
+import { findClaudeSessionId } from './session.ts';
 import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
 import { ClaudeTranscript } from './transcript.ts';
 
@@ -26,24 +33,24 @@ const anthropicUrl = 'https://api.anthropic.com';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
-/** The CLI of this PC. */
-interface Cli {
-  readonly program: AgentProgram;
-  readonly abilities: CliCapabilities;
+/** The Claude Code installation found on this PC. */
+interface InstalledCli {
+  readonly program: AgentExecutable;
+  readonly capabilities: CliCapabilities;
   readonly login: ClaudeLogin;
 }
 
-/** What all tries of one run share. */
-interface Run extends Cli {
-  /** Null with a plan: the CLI then calls the API itself. */
-  readonly paid: (Metered & { readonly refusals: Refusals }) | null;
+/** State shared by all launches of the CLI within one run. */
+interface RunState extends InstalledCli {
+  /** The API proxy and its meter. Null with a subscription plan, where the CLI calls the API directly. */
+  readonly metered: (MeteredProxy & { readonly refusals: RefusalTracker }) | null;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
 }
 
 /**
- * Runs the Claude Code CLI, headless. It gets no API key: it calls the API through the peer's key gate. With a plan, the
- * CLI uses its own login, and the peer takes no part in that.
+ * Runs the Claude Code CLI headless. The CLI never gets the API key: it calls the API through the peer's API proxy.
+ * With a subscription plan, the CLI uses its own login and bypasses the peer.
  */
 export class ClaudeCodeExecutor implements Executor {
   readonly name = 'claude-code';
@@ -51,146 +58,152 @@ export class ClaudeCodeExecutor implements Executor {
   readonly coAuthor = claudeIdentity;
   readonly #settings: ClaudeCodeSettings;
   readonly #prices: PriceList;
-  readonly #abilities: AskedAbilities;
-  readonly #warned = new Set<string>();
-  /** The login as it was last found. */
+  readonly #capabilityProbe: ClaudeCapabilityProbe;
+  readonly #warnedVersions = new Set<string>();
+  /** The most recently detected login. */
   #login: ClaudeLogin;
 
   constructor(settings: ClaudeCodeSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
-    this.#abilities = new AskedAbilities(settings.own);
+    this.#capabilityProbe = new ClaudeCapabilityProbe(settings.own);
     this.#login = settings.login;
   }
 
   get isPrepaid(): boolean {
-    return !isBilled(this.#login) || isFree(this.#settings.ownModel, this.#prices);
+    return !isBilled(this.#login) || isFreeModel(this.#settings.ownModel, this.#prices);
   }
 
-  async usable(): Promise<Usable> {
-    const found = await this.#find(true);
-    if ('problem' in found) return { usable: false, ...found };
+  async usable(): Promise<Usability> {
+    const cli = await this.#detectCli(true);
+    if ('problem' in cli) return { usable: false, ...cli };
     const { ownModel } = this.#settings;
-    const withWhat = ownModel === null ? loginText(found.login) : `with ${ownModelText(ownModel)}`;
-    return { usable: true, about: `Claude Code ${found.abilities.version}, ${withWhat}` };
+    const loginDescription =
+      ownModel === null ? describeClaudeLogin(cli.login) : `with ${formatSelfHostedModel(ownModel)}`;
+    return { usable: true, about: `Claude Code ${cli.capabilities.version}, ${loginDescription}` };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
-    const found = await this.#find(false);
-    if ('problem' in found) return declined(found, onEvent);
-    for (const text of newerWarnings(claudeCode, found.abilities.version, this.#warned)) onEvent(noted(text));
-    const driveWith = (paid: Run['paid'], watched: ExecutorContext): Promise<ExecutorOutcome> => {
-      const agent: Driven = {
+    const cli = await this.#detectCli(false);
+    if ('problem' in cli) return declineRun(cli, onEvent);
+    for (const text of untestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
+      onEvent(meshLogEvent(text));
+    const driveWith = (metered: RunState['metered'], meteredContext: ExecutorContext): Promise<ExecutorOutcome> => {
+      const agent: DrivableAgent = {
         name: claudeCode.name,
-        savedSession: () => savedSession(context.sessionDir),
-        start: ({ resumed, text }, limited) =>
-          this.#try(
-            { ...found, paid, context: limited, onEvent },
-            { id: resumed ?? randomUUID(), isResumed: resumed !== null, text },
+        savedSession: () => findClaudeSessionId(context.sessionDir),
+        start: ({ resumedId, text }, limitedContext) =>
+          this.#launch(
+            { ...cli, metered, context: limitedContext, onEvent },
+            { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
           ),
       };
-      return drive(agent, watched, onEvent);
+      return driveAgent(agent, meteredContext, onEvent);
     };
-    const { login } = found;
+    const { login } = cli;
     if (!isBilled(login)) return driveWith(null, context);
     const { ownModel, baseUrl, headers } = this.#settings;
     const api = {
       login: { ...login, headers },
       baseUrl: baseUrl ?? anthropicUrl,
       ownModel,
-      ...(ownModel !== null && { objectionTo }),
+      ...(ownModel !== null && { objectionTo: rejectSystemMessages }),
     };
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, settlesLater: true };
-    return meteredMessages({ ...api, ...billing, context, onEvent }, driveWith);
+    return runMeteredMessages({ ...api, ...billing, context, onEvent }, driveWith);
   }
 
-  async #find(isFirst: boolean): Promise<Cli | Unusable> {
-    const program = await findProgram(claudeCode, this.#settings);
+  async #detectCli(isFirstCheck: boolean): Promise<InstalledCli | UnusableReason> {
+    const program = await findAgentExecutable(claudeCode, this.#settings);
     if ('problem' in program) return program;
-    const abilities = await this.#abilities.of(program);
-    if ('problem' in abilities) return abilities;
-    const login = await loginFor(this.#settings, program.file, isFirst);
+    const capabilities = await this.#capabilityProbe.get(program);
+    if ('problem' in capabilities) return capabilities;
+    const login = await resolveClaudeLogin(this.#settings, program.file, isFirstCheck);
     if ('problem' in login) return login;
     this.#login = login;
-    return { program, abilities, login };
+    return { program, capabilities, login };
   }
 
-  async #try(run: Run, start: ClaudeLaunchOptions): Promise<RunOutcome> {
-    const { program, abilities, login, paid, context, onEvent } = run;
+  async #launch(run: RunState, launch: ClaudeLaunchOptions): Promise<RunOutcome> {
+    const { program, capabilities, login, metered, context, onEvent } = run;
     const settings = this.#settings;
     const { ownModel } = settings;
-    const { limits, signal, confine, seenCwd } = context;
+    const { limits, signal, confine, sandboxCwd } = context;
     const cli = {
       file: program.file,
-      knows: abilities.knows,
+      supports: capabilities.supports,
       settings,
-      gate: paid?.gate ?? null,
-      isFree: paid !== null && this.isPrepaid,
-      contextTokens: ownModel === null ? null : (settings.contextTokens ?? (await contextOf(ownModel))),
+      proxy: metered?.proxy ?? null,
+      isFree: metered !== null && this.isPrepaid,
+      contextTokens: ownModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(ownModel))),
     };
-    const { command, needs, leave } = await claudeCommand(context, cli, start);
-    const input = canHear(abilities) ? await openHearing(context, start.text) : null;
-    const fed = input === null ? command : { ...command, stdin: input.path };
-    const transcript = new ClaudeTranscript(seenCwd, { isPlan: paid === null });
-    const stderrTail = newStderrTail();
-    const refused = new AbortController();
-    const exit = await runLimited(
-      await confine(fed, { ...needs, readable: program.readable, writable: [] }),
+    const { command, needs, cleanup } = await buildClaudeCommand(context, cli, launch);
+    const input = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
+    const commandWithStdin = input === null ? command : { ...command, stdin: input.path };
+    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metered === null });
+    const stderrTail = createStderrTail();
+    const loginAbort = new AbortController();
+    const exit = await runWithTimeLimits(
+      await confine(commandWithStdin, { ...needs, readable: program.readable, writable: [] }),
       limits,
-      AbortSignal.any([signal, refused.signal]),
+      AbortSignal.any([signal, loginAbort.signal]),
       (line, stream) => {
-        for (const event of transcript.take(line, stream)) onEvent(event);
+        for (const event of transcript.push(line, stream)) onEvent(event);
         if (stream === 'stderr') stderrTail.push(line);
-        if (transcript.isLoginRefused) refused.abort();
-        if (transcript.heard !== null) input?.heard(transcript.heard);
+        if (transcript.isLoginRefused) loginAbort.abort();
+        if (transcript.acknowledgedId !== null) input?.heard(transcript.acknowledgedId);
         if (transcript.result !== null) input?.end();
       },
       () => transcript.madeProgress,
     ).finally(() => {
       input?.close();
-      return leave();
+      return cleanup();
     });
-    if (transcript.result !== null) paid?.meter.correct(priceFactor(transcript.result.modelUsage, this.#prices));
+    if (transcript.result !== null)
+      metered?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
-    const option = transcript.result === null ? refusedOption(stderrTail.all.join('\n')) : null;
-    if (option !== null) {
-      return this.#abilities.refuse(option)
-        ? this.#try(run, start)
-        : declined(unfit(claudeCode, `Claude Code ${abilities.version} has no option ${option}`), onEvent);
+    const unknownOption = transcript.result === null ? parseUnknownOption(stderrTail.lines.join('\n')) : null;
+    if (unknownOption !== null) {
+      return this.#capabilityProbe.markUnsupported(unknownOption)
+        ? this.#launch(run, launch)
+        : declineRun(
+            unsupportedVersion(claudeCode, `Claude Code ${capabilities.version} has no option ${unknownOption}`),
+            onEvent,
+          );
     }
-    const said = { transcript, stderrTail: stderrTail.all, limitEnd: paid?.refusals.until ?? null };
-    return outcomeOf({ exit, ...said, limits, login, now: wallMs(Date.now()) });
+    const diagnostics = { transcript, stderrTail: stderrTail.lines, limitEnd: metered?.refusals.until ?? null };
+    return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });
   }
 }
 
 /**
- * The input of a CLI that takes messages while it works. It ends with the first result: the CLI still answers what it has
- * read by then.
+ * Opens the stdin pipe of a CLI that accepts messages while it works, and forwards user notes to it. The caller ends
+ * the input at the first result. The CLI still answers the messages it has read by then.
  */
-async function openHearing({ folder, words }: ExecutorContext, text: string) {
+async function openStreamingInput({ folder, noteChannel }: ExecutorContext, text: string) {
   const pipe = await openInputPipe(join(folder, 'input'));
-  const keys = new Map<string, string>();
-  const tell = (one: string): string => {
+  const noteKeysByUuid = new Map<string, string>();
+  const send = (message: string): string => {
     const uuid = randomUUID();
-    pipe.write(messageLine(uuid, one));
+    pipe.write(formatUserMessage(uuid, message));
     return uuid;
   };
-  tell(text);
-  const stop = words?.listen((more) => keys.set(tell(more.text), more.key));
+  send(text);
+  const stopListening = noteChannel?.subscribe((note) => noteKeysByUuid.set(send(note.text), note.key));
   const end = (): void => {
-    stop?.();
+    stopListening?.();
     pipe.end();
   };
   return {
     path: pipe.path,
     heard: (uuid: string): void => {
-      const key = keys.get(uuid);
-      if (key !== undefined) words?.heard(key);
+      const key = noteKeysByUuid.get(uuid);
+      if (key !== undefined) noteChannel?.acknowledge(key);
     },
     end,
     close: (): void => {
-      stop?.();
+      stopListening?.();
       pipe.close();
     },
   };

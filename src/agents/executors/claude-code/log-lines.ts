@@ -1,14 +1,14 @@
-import { resultLines } from '../cli/output.ts';
+import { formatResultLines } from '../cli/output.ts';
 import type { Block, ClaudeEvent } from './events.ts';
-import { changedLines, describeInput } from './tool-uses.ts';
+import { describeInput, formatInputDetails } from './tool-uses.ts';
 
-/** Formats an event for people: the model's text, each tool call and its result. */
-export function logLines(event: ClaudeEvent, cwd: string): readonly string[] {
+/** Formats an event for the attempt's log: the model's text, each tool call and its result. */
+export function formatClaudeEvent(event: ClaudeEvent, cwd: string): readonly string[] {
   switch (event.type) {
     case 'assistant':
-      return event.message.content.flatMap((block) => saidIn(block, cwd));
+      return event.message.content.flatMap((block) => formatAssistantBlock(block, cwd));
     case 'user':
-      return typeof event.message.content === 'string' ? [] : event.message.content.flatMap(answeredIn);
+      return typeof event.message.content === 'string' ? [] : event.message.content.flatMap(formatToolResult);
     case 'system':
       return event.subtype === 'init' ? [`session ${event.session_id ?? '?'} (${event.model ?? 'some model'})`] : [];
     case 'result':
@@ -19,17 +19,17 @@ export function logLines(event: ClaudeEvent, cwd: string): readonly string[] {
   }
 }
 
-function saidIn({ type, text = '', name, input = {} }: Block, cwd: string): readonly string[] {
+function formatAssistantBlock({ type, text = '', name, input = {} }: Block, cwd: string): readonly string[] {
   if (type === 'text') return text.split('\n');
   return type === 'tool_use' && name !== undefined
-    ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd(), ...changedLines(input)]
+    ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd(), ...formatInputDetails(input)]
     : [];
 }
 
-const answeredIn = ({ type, content }: Block): readonly string[] =>
-  type === 'tool_result' ? resultLines(textOf(content)) : [];
+const formatToolResult = ({ type, content }: Block): readonly string[] =>
+  type === 'tool_result' ? formatResultLines(textOf(content)) : [];
 
-/** The content is a string or an array of blocks, some of which have text. */
+/** Extracts the text of a tool result, which is a string or an array of blocks. */
 function textOf(content: unknown): string {
   if (typeof content === 'string') return content;
   if (!Array.isArray(content)) return '';

@@ -2,36 +2,39 @@ import { lstat, mkdir, readdir, realpath, rm, stat, symlink } from 'node:fs/prom
 import { dirname, join } from 'node:path';
 
 /**
- * With a person's login, the CLI keeps its conversations in the person's folder. This link makes it keep the one of this
- * clone in the attempt's session. Returns what removes the link.
+ * Symlinks this clone's conversation folder to the attempt's session. With the user's login, the CLI would otherwise
+ * store the conversation in the user's config folder. Returns a function that removes the symlink.
  */
 export async function linkConversations(
   configDir: string,
   cwd: string,
   projects: string,
 ): Promise<() => Promise<void>> {
-  const all = join(configDir, 'projects');
-  await mkdir(all, { recursive: true });
-  await removeDeadLinks(all);
-  const link = join(all, (await realpath(cwd)).replaceAll(/[^a-zA-Z0-9]/g, '-'));
-  await symlink(await folderOfConversation(projects), link);
+  const userProjectsDir = join(configDir, 'projects');
+  await mkdir(userProjectsDir, { recursive: true });
+  await removeDanglingLinks(userProjectsDir);
+  const link = join(userProjectsDir, (await realpath(cwd)).replaceAll(/[^a-zA-Z0-9]/g, '-'));
+  await symlink(await findConversationFolder(projects), link);
   return () => rm(link, { force: true });
 }
 
-/** The CLI looks for a conversation in the folder of the clone, which may have had another name on another PC. */
-async function folderOfConversation(projects: string): Promise<string> {
+/**
+ * Returns the folder that holds the saved conversation. The CLI names it after the clone's path, which may have been
+ * different on another PC.
+ */
+async function findConversationFolder(projects: string): Promise<string> {
   const names = await readdir(projects, { recursive: true });
-  const saved = names.find((name) => name.endsWith('.jsonl'));
-  const folder = saved === undefined ? join(projects, 'clone') : join(projects, dirname(saved));
+  const conversationFile = names.find((name) => name.endsWith('.jsonl'));
+  const folder = conversationFile === undefined ? join(projects, 'clone') : join(projects, dirname(conversationFile));
   await mkdir(folder, { recursive: true });
   return folder;
 }
 
-/** A peer that was killed leaves its links behind. */
-async function removeDeadLinks(folder: string): Promise<void> {
+/** Removes the dangling symlinks that a killed peer leaves behind. */
+async function removeDanglingLinks(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const path = join(folder, name);
-    const isDead = (await lstat(path)).isSymbolicLink() && (await stat(path).catch(() => null)) === null;
-    if (isDead) await rm(path, { force: true });
+    const isDangling = (await lstat(path)).isSymbolicLink() && (await stat(path).catch(() => null)) === null;
+    if (isDangling) await rm(path, { force: true });
   }
 }

@@ -2,33 +2,33 @@ import { readFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { parseAs } from '../../../base/parse-json.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { customHeaders } from '../gate/gate-headers.ts';
-import type { Key } from '../gate/key-gate.ts';
-import { ownModel } from '../own-model.ts';
+import type { BilledLogin } from '../gate/key-gate.ts';
+import { selfHostedModelFromEnv } from '../own-model.ts';
 
 /**
- * The login of a Claude plan. By Anthropic's terms (code.claude.com/docs/en/legal-and-compliance), only Claude Code may
- * use it, so the peer does not: the CLI finds it by itself.
+ * The login of a Claude subscription plan. Under Anthropic's terms (code.claude.com/docs/en/legal-and-compliance), only
+ * Claude Code may use it. The peer therefore leaves this login to the CLI.
  */
-export type Plan =
-  /** In CLAUDE_CODE_OAUTH_TOKEN, from `claude setup-token`. */
+export type ClaudePlanLogin =
+  /** A token from `claude setup-token`, in CLAUDE_CODE_OAUTH_TOKEN. */
   | { readonly type: 'oauth-token' }
-  /** A person has logged in on this PC, and the CLI stores that login. */
+  /** The user has logged in on this PC, and the CLI stores that login. */
   | { readonly type: 'plan' };
 
 /** How the CLI authenticates to the API, in the CLI's own order of preference. */
-export type ClaudeLogin = (Key & Named) | Plan;
+export type ClaudeLogin = (BilledLogin & KeyOrigin) | ClaudePlanLogin;
 
-interface Named {
-  /** For people: where the key is from. Absent: its variable. */
+interface KeyOrigin {
+  /** Where the key comes from, for display. Absent if it comes from an environment variable. */
   readonly origin?: string;
 }
 
-/** The person's own CLI, which stores the login. */
-export interface OwnCli {
+/** The user's own CLI installation, which stores the login. */
+export interface UserClaudeCli {
   readonly home: string;
   readonly configDir: string;
   /** Whether `configDir` is the CLI's default. */
@@ -38,13 +38,18 @@ export interface OwnCli {
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The CLI reads these by itself. The peer only hands them on, as a shell does. */
-const ownVariables = ['CLAUDE_CONFIG_DIR', 'CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_BASE_URL', 'ANTHROPIC_CUSTOM_HEADERS'];
+/** Variables that the CLI reads itself. The peer only passes them through. */
+const passthroughVariables = [
+  'CLAUDE_CONFIG_DIR',
+  'CLAUDE_CODE_OAUTH_TOKEN',
+  'ANTHROPIC_BASE_URL',
+  'ANTHROPIC_CUSTOM_HEADERS',
+];
 
-/** The variables that say where calls go, and with which login. */
-const ofLogin =
+/** Matches the variables that select the API endpoint and the login. */
+const loginVariablePattern =
   /^(?:ANTHROPIC_(?:API_KEY|AUTH_TOKEN|BASE_URL|CUSTOM_HEADERS|WORKSPACE_ID|MODEL)|CLAUDE_CODE_(?:OAUTH_TOKEN|USE_\w+))$/;
-const ownSettingsSchema = z.object({
+const userSettingsSchema = z.object({
   apiKeyHelper: z.string().min(1).optional().catch(undefined),
   env: z.record(z.string(), z.coerce.string()).default({}),
 });
@@ -52,24 +57,26 @@ const ownSettingsSchema = z.object({
 export type ClaudeCodeSettings = ReturnType<typeof claudeCodeSettings>;
 
 /**
- * What the `claude-code` executor takes from the environment, and from the login in the person's settings.json. As in
- * the CLI, that file wins: otherwise the key for a gateway would go to Anthropic.
+ * Reads the settings of the `claude-code` executor from the environment and from the user's settings.json. As in the
+ * CLI, the file takes precedence: otherwise a gateway's key would go to Anthropic.
  */
-export function claudeCodeSettings(shell: Env) {
-  const { apiKeyHelper = null, env: stored = {} } = ownSettings(shell) ?? {};
-  // The file's login is not meant for a server that only the shell names.
-  const isOtherServer = ownModel(shell) !== null && !stored.ANTHROPIC_BASE_URL;
-  const added = Object.fromEntries(Object.entries(stored).filter(([name]) => !isOtherServer && ofLogin.test(name)));
-  secrets.learnVariables(added);
-  const env: Env = { ...shell, ...added };
+export function claudeCodeSettings(shellEnv: Env) {
+  const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
+  // Do not send the login from settings.json to a self-hosted server that only the shell environment names.
+  const isOtherServer = selfHostedModelFromEnv(shellEnv) !== null && !settingsEnv.ANTHROPIC_BASE_URL;
+  const loginEnv = Object.fromEntries(
+    Object.entries(settingsEnv).filter(([name]) => !isOtherServer && loginVariablePattern.test(name)),
+  );
+  secrets.registerVariables(loginEnv);
+  const env: Env = { ...shellEnv, ...loginEnv };
   return {
     /** Null means `claude` on the PATH. */
     path: env.CLAUDE_CODE_PATH || null,
     searchPath: env.PATH ?? '',
-    login: loginOf(env),
-    /** A command that prints a key, and the environment that it gets. It goes before a plan. */
+    login: loginFromEnv(env),
+    /** A command that prints an API key, and its environment. Takes precedence over a subscription plan. */
     keyHelper: apiKeyHelper === null ? null : { command: apiKeyHelper, env },
-    /** The variable that sends the person's own CLI to a cloud platform. */
+    /** The variable that points the user's CLI at a cloud platform, or null if none is set. */
     platform:
       ['BEDROCK', 'VERTEX', 'FOUNDRY']
         .map((name) => `CLAUDE_CODE_USE_${name}`)
@@ -77,48 +84,48 @@ export function claudeCodeSettings(shell: Env) {
     headers: customHeaders(env),
     /** Null means Anthropic's own API. */
     baseUrl: env.ANTHROPIC_BASE_URL || null,
-    ownModel: ownModel(env),
-    /** How many tokens the own model can read. Null: ask its server. */
+    ownModel: selfHostedModelFromEnv(env),
+    /** The context window of the self-hosted model. If null, its server is queried. */
     contextTokens: Number(env.CLAUDE_CODE_MAX_CONTEXT_TOKENS) || null,
-    /** How often the CLI retries a call after a temporary failure. It waits for a minute and a half in total. */
+    /** How many times the CLI retries a call after a transient failure. The waits add up to about 90 s. */
     retries: 8,
-    own: ownCli(env),
+    own: userCliFromEnv(env),
   };
 }
 
-function ownSettings({ CLAUDE_CONFIG_DIR: given, HOME: home }: Env) {
-  const folder = given || (home && join(home, '.claude'));
+function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: Env) {
+  const folder = customConfigDir || (home && join(home, '.claude'));
   try {
-    return folder ? parseAs(ownSettingsSchema, readFileSync(join(folder, 'settings.json'), 'utf8')) : null;
+    return folder ? parseJsonAs(userSettingsSchema, readFileSync(join(folder, 'settings.json'), 'utf8')) : null;
   } catch {
     return null;
   }
 }
 
-function loginOf(env: Env): ClaudeLogin {
+function loginFromEnv(env: Env): ClaudeLogin {
   if (env.ANTHROPIC_AUTH_TOKEN) return { type: 'auth-token', key: env.ANTHROPIC_AUTH_TOKEN };
   if (env.ANTHROPIC_API_KEY) return { type: 'api-key', key: env.ANTHROPIC_API_KEY };
-  // Own servers need no key, and must not get the login of a plan.
-  if (ownModel(env) !== null) return { type: 'api-key', key: 'none' };
+  // Self-hosted servers need no key, and must not receive a subscription login.
+  if (selfHostedModelFromEnv(env) !== null) return { type: 'api-key', key: 'none' };
   if (env.CLAUDE_CODE_OAUTH_TOKEN) return { type: 'oauth-token' };
   return { type: 'plan' };
 }
 
-function ownCli(env: Env): OwnCli {
+function userCliFromEnv(env: Env): UserClaudeCli {
   const home = env.HOME || homedir();
-  const given = env.CLAUDE_CONFIG_DIR || null;
-  const passed = ownVariables.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
+  const customConfigDir = env.CLAUDE_CONFIG_DIR || null;
+  const passthrough = passthroughVariables.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
   return {
     home,
-    configDir: given ?? join(home, '.claude'),
-    isDefault: given === null,
+    configDir: customConfigDir ?? join(home, '.claude'),
+    isDefault: customConfigDir === null,
     env: {
       ...agentEnvironment(tmpdir(), env),
-      ...Object.fromEntries(passed),
+      ...Object.fromEntries(passthrough),
       DISABLE_AUTOUPDATER: '1',
     },
   };
 }
 
-/** Whether each call costs money. A plan is already paid for. */
-export const isBilled = (login: ClaudeLogin): login is Key & Named => 'key' in login;
+/** Whether each call costs money. A subscription plan is prepaid. */
+export const isBilled = (login: ClaudeLogin): login is BilledLogin & KeyOrigin => 'key' in login;

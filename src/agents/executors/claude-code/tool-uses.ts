@@ -1,25 +1,40 @@
 import { firstLine, oneLine } from '../../../base/lines.ts';
-import { editLines, resultLines, shortPath } from '../cli/output.ts';
+import { formatEditLines, formatResultLines, shortPath } from '../cli/output.ts';
 
-const maxDetail = 200;
+const maxDetailLength = 200;
 
 /** Input fields that describe a tool call. The first one present is used. */
-const telling = ['file_path', 'notebook_path', 'path', 'command', 'url', 'query', 'pattern', 'description', 'skill'];
-const paths = new Set(['file_path', 'notebook_path', 'path']);
+const descriptiveFields = [
+  'file_path',
+  'notebook_path',
+  'path',
+  'command',
+  'url',
+  'query',
+  'pattern',
+  'description',
+  'skill',
+];
+const pathFields = new Set(['file_path', 'notebook_path', 'path']);
 
-/** Describes a tool call in a few words, such as its file or command. Empty if no field describes it. */
+/**
+ * Describes a tool call in a few words, such as its file or command. Returns an empty string if no field describes it.
+ */
 export function describeInput(input: Readonly<Record<string, unknown>>, cwd: string): string {
-  const name = telling.find((field) => typeof input[field] === 'string');
+  const name = descriptiveFields.find((field) => typeof input[field] === 'string');
   if (name === undefined) return '';
   const value = String(input[name]).trim();
-  return paths.has(name) ? oneLine(shortPath(value, cwd), maxDetail) : firstLine(value, maxDetail);
+  return pathFields.has(name) ? oneLine(shortPath(value, cwd), maxDetailLength) : firstLine(value, maxDetailLength);
 }
 
-/** What `describeInput` leaves out: the lines that a call writes into a file, or the rest of a long command. */
-export function changedLines(input: Readonly<Record<string, unknown>>): readonly string[] {
+/**
+ * Returns the details that `describeInput` omits: the lines written to a file, or the remaining lines of a multi-line
+ * command.
+ */
+export function formatInputDetails(input: Readonly<Record<string, unknown>>): readonly string[] {
   const { command, file_path: file, old_string: before, new_string: after, content } = input;
-  if (typeof before === 'string' && typeof after === 'string') return editLines(before, after);
-  if (typeof file === 'string' && typeof content === 'string') return editLines('', content);
-  const [, ...rest] = typeof command === 'string' ? command.trim().split('\n') : [];
-  return rest.length === 0 ? [] : resultLines(rest.map((line) => `| ${line}`).join('\n'));
+  if (typeof before === 'string' && typeof after === 'string') return formatEditLines(before, after);
+  if (typeof file === 'string' && typeof content === 'string') return formatEditLines('', content);
+  const [, ...remainingLines] = typeof command === 'string' ? command.trim().split('\n') : [];
+  return remainingLines.length === 0 ? [] : formatResultLines(remainingLines.map((line) => `| ${line}`).join('\n'));
 }

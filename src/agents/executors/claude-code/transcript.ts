@@ -1,45 +1,45 @@
 import { firstLine } from '../../../base/lines.ts';
-import { keepNewest } from '../../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../../protocol/values/keep-newest.ts';
 import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
-import { JsonLines } from '../cli/json-lines.ts';
-import { denied, maxProgress, output, progress } from '../cli/output.ts';
+import { JsonLineReader } from '../cli/json-lines.ts';
+import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import { type Block, type ClaudeEvent, parseEvent, type ResultEvent } from './events.ts';
-import { logLines } from './log-lines.ts';
+import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsage } from './plan-usage.ts';
 import { describeInput } from './tool-uses.ts';
 
-/** More than the number of tool calls in any message. */
-const mostUses = 200;
+/** Larger than the number of tool calls in any one message. */
+const maxTrackedToolUses = 200;
 
 type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
 
-/** Reads the output of one CLI run. It turns lines into events for the peer and keeps what determines the outcome. */
+/** Parses the output of one CLI run into executor events, and tracks the state that determines the outcome. */
 export class ClaudeTranscript {
-  /** The CLI's last event. */
+  /** The CLI's final `result` event. */
   result: ResultEvent | null = null;
-  /** Why the API has failed permanently, as the CLI names it: `authentication_failed`, `billing_error`, `rate_limit`, … */
+  /** The CLI's name for a permanent API failure: `authentication_failed`, `billing_error`, `rate_limit`, … */
   apiError: string | null = null;
   /**
-   * The API rejects the login. Without this, the CLI would retry ten times, for minutes. After the first rejection, it
-   * renews a plan's login.
+   * True once the API has rejected the login. The executor then aborts the CLI, which would retry for minutes. With a
+   * subscription plan, the first rejection is ignored, because the CLI then refreshes its login.
    */
   isLoginRefused = false;
   /** Set when a plan's limit is reached. `resetsAtSeconds` is in seconds since the epoch, or null if unknown. */
   planLimit: { readonly resetsAtSeconds: number | null } | null = null;
   /**
-   * Whether the last line was real progress by the model or a tool. Retries and the heartbeats of a hanging tool are
-   * not.
+   * Whether the last line showed real progress by the model or a tool. Retries and the heartbeats of a hanging tool do
+   * not count.
    */
   madeProgress = true;
-  /** The id of the message from standard input that the model got with the last line, or null. */
-  heard: string | null = null;
+  /** The id of the stdin message that the last line acknowledged, or null. */
+  acknowledgedId: string | null = null;
   readonly #cwd: string;
-  readonly #lines = new JsonLines();
-  /** What recent tool calls did, by their ids: a denial contains only the id. */
-  readonly #uses = new Map<string, string>();
-  readonly #deniedUses = new Set<string>();
-  /** Null if the peer counts the calls itself. */
+  readonly #lines = new JsonLineReader();
+  /** Descriptions of recent tool calls by id, because a denial contains only the id. */
+  readonly #toolUses = new Map<string, string>();
+  readonly #deniedToolUseIds = new Set<string>();
+  /** Null if the API proxy meters the calls. */
   readonly #usage: PlanUsage | null;
 
   constructor(cwd: string, { isPlan = false } = {}) {
@@ -47,34 +47,34 @@ export class ClaudeTranscript {
     this.#usage = isPlan ? new PlanUsage() : null;
   }
 
-  take(piece: string, stream: OutputStream): readonly ExecutorEvent[] {
+  push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
-    this.heard = null;
-    const read = this.#lines.take(piece, stream);
-    if ('events' in read) {
-      this.madeProgress = read.isIncomplete;
-      return read.events;
+    this.acknowledgedId = null;
+    const parsed = this.#lines.push(chunk, stream);
+    if ('events' in parsed) {
+      this.madeProgress = parsed.isIncomplete;
+      return parsed.events;
     }
-    const event = parseEvent(read.json);
+    const event = parseEvent(parsed.json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
-    if (event === null) return isPulse(read.json) ? [] : [output(read.line, stream)];
+    if (event === null) return isHeartbeat(parsed.json) ? [] : [outputEvent(parsed.line, stream)];
     if (event.type === 'user' && event.isReplay === true) {
-      this.heard = event.uuid ?? null;
+      this.acknowledgedId = event.uuid ?? null;
       return [];
     }
-    const lines = logLines(event, this.#cwd).map((line) => output(line, stream));
-    return [...lines, ...this.#on(event), ...(this.#usage?.take(event) ?? [])];
+    const lines = formatClaudeEvent(event, this.#cwd).map((line) => outputEvent(line, stream));
+    return [...lines, ...this.#onEvent(event), ...(this.#usage?.handle(event) ?? [])];
   }
 
-  #on(event: ClaudeEvent): readonly ExecutorEvent[] {
+  #onEvent(event: ClaudeEvent): readonly ExecutorEvent[] {
     switch (event.type) {
       case 'assistant':
         if (event.error != null) this.apiError = event.error;
-        return event.message.content.flatMap((block) => this.#said(block));
+        return event.message.content.flatMap((block) => this.#onAssistantBlock(block));
       case 'user':
         return typeof event.message.content === 'string'
           ? []
-          : event.message.content.flatMap((one) => this.#given(one));
+          : event.message.content.flatMap((block) => this.#onToolResult(block));
       case 'system':
         return this.#onSystem(event);
       case 'stream_event':
@@ -87,58 +87,58 @@ export class ClaudeTranscript {
     }
   }
 
-  #said({ type, text = '', id, name, input = {} }: Block): readonly ExecutorEvent[] {
-    if (type === 'text') return progress(firstLine(text, maxProgress));
+  #onAssistantBlock({ type, text = '', id, name, input = {} }: Block): readonly ExecutorEvent[] {
+    if (type === 'text') return progressEvents(firstLine(text, maxProgressLength));
     if (type !== 'tool_use' || name === undefined) return [];
     const detail = describeInput(input, this.#cwd);
-    if (id !== undefined) keepNewest(this.#uses, id, detail, mostUses);
-    return progress(`${name} ${detail}`.trimEnd());
+    if (id !== undefined) setBounded(this.#toolUses, id, detail, maxTrackedToolUses);
+    return progressEvents(`${name} ${detail}`.trimEnd());
   }
 
   /** The CLI reports a call to a tool that the agent does not have as an error of the model, not as a denial. */
-  #given({ type, is_error, content, tool_use_id }: Block): readonly ExecutorEvent[] {
+  #onToolResult({ type, is_error, content, tool_use_id }: Block): readonly ExecutorEvent[] {
     if (type !== 'tool_result' || is_error !== true || typeof content !== 'string') return [];
     const [, tool] = /No such tool available: ([\w-]+)/.exec(content) ?? [];
-    return tool === undefined ? [] : this.#denied(tool, tool_use_id, content);
+    return tool === undefined ? [] : this.#reportDenial(tool, tool_use_id, content);
   }
 
   #onSystem(event: EventOf<'system'>): readonly ExecutorEvent[] {
     if (event.subtype === 'init' && event.model !== undefined) return [{ type: 'model', name: event.model }];
     if (event.subtype === 'permission_denied') {
-      return this.#denied(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
+      return this.#reportDenial(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }
     if (event.subtype !== 'api_retry') return [];
     if (event.error_status === 401 && (this.#usage === null || (event.attempt ?? 0) > 1)) this.isLoginRefused = true;
-    const what =
+    const problem =
       event.error_status == null ? 'the connection to the API broke' : `the API answers ${event.error_status}`;
-    return said(`${what}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
+    return statusEvents(`${problem}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
   }
 
   #onLimit({ rate_limit_info: { status, resetsAt, isUsingOverage } }: EventOf<'rate_limit_event'>): void {
-    const isOver = status === 'rejected' && isUsingOverage !== true;
-    this.planLimit = isOver ? { resetsAtSeconds: resetsAt ?? null } : null;
+    const isExhausted = status === 'rejected' && isUsingOverage !== true;
+    this.planLimit = isExhausted ? { resetsAtSeconds: resetsAt ?? null } : null;
   }
 
-  /** A message that came with the last turn has a result of its own. */
+  /** Joins the texts of several results: a message that arrived during the last turn gets its own result. */
   #onResult(event: ResultEvent): readonly ExecutorEvent[] {
-    const texts = [this.result, event].flatMap((one) => one?.result?.trim() || []);
+    const texts = [this.result, event].flatMap((resultEvent) => resultEvent?.result?.trim() || []);
     this.result = event.is_error ? event : { ...event, result: texts.join('\n\n') };
     return event.permission_denials.flatMap(({ tool_name, tool_use_id, tool_input }) =>
-      this.#denied(tool_name, tool_use_id, describeInput(tool_input, this.#cwd)),
+      this.#reportDenial(tool_name, tool_use_id, describeInput(tool_input, this.#cwd)),
     );
   }
 
   /** Reports each denial once: the CLI reports it when it happens and again in the result. */
-  #denied(tool: string, use: string | undefined, otherwise: string): readonly ExecutorEvent[] {
-    if (use !== undefined && this.#deniedUses.has(use)) return [];
-    if (use !== undefined) this.#deniedUses.add(use);
-    return [denied(tool, this.#uses.get(use ?? '') ?? otherwise)];
+  #reportDenial(tool: string, toolUseId: string | undefined, fallbackDetail: string): readonly ExecutorEvent[] {
+    if (toolUseId !== undefined && this.#deniedToolUseIds.has(toolUseId)) return [];
+    if (toolUseId !== undefined) this.#deniedToolUseIds.add(toolUseId);
+    return [deniedEvent(tool, this.#toolUses.get(toolUseId ?? '') ?? fallbackDetail)];
   }
 }
 
-/** Writes the text to the log and shows it as progress. */
-const said = (text: string): readonly ExecutorEvent[] => [output(text, 'stdout'), ...progress(text)];
+/** Returns events that write the text to the log and show it as progress. */
+const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(text, 'stdout'), ...progressEvents(text)];
 
-/** These say only that the CLI is alive, or what it has read, and would fill the log. */
-const isPulse = (json: unknown): boolean =>
+/** Heartbeat and input lifecycle events are dropped, because they would flood the log. */
+const isHeartbeat = (json: unknown): boolean =>
   ['tool_progress', 'command_lifecycle'].includes((json as { readonly type: string }).type);

@@ -1,25 +1,25 @@
 import { stat } from 'node:fs/promises';
-import type { Unusable } from '../executor.ts';
+import type { UnusableReason } from '../executor.ts';
 
 /**
- * What a CLI says about itself. It is asked once for each program file, and again when the file has changed, because
- * people update a CLI while the peer runs.
+ * Caches the result of probing a CLI, such as its version. Probes again when the executable changes, because users
+ * update a CLI while the peer runs.
  */
-export class Asked<Answer extends object> {
-  readonly #ask: (file: string) => Promise<Answer | Unusable>;
-  #last: { readonly file: string; readonly answer: Promise<Answer | Unusable> } | null = null;
+export class ProbeCache<Answer extends object> {
+  readonly #probe: (file: string) => Promise<Answer | UnusableReason>;
+  #cached: { readonly file: string; readonly answer: Promise<Answer | UnusableReason> } | null = null;
 
-  constructor(ask: (file: string) => Promise<Answer | Unusable>) {
-    this.#ask = ask;
+  constructor(probe: (file: string) => Promise<Answer | UnusableReason>) {
+    this.#probe = probe;
   }
 
-  async of(file: string): Promise<Answer | Unusable> {
+  async get(file: string): Promise<Answer | UnusableReason> {
     const { ino, size, mtimeMs } = await stat(file);
-    const now = [file, ino, size, mtimeMs].join(' ');
-    if (this.#last?.file !== now) this.#last = { file: now, answer: this.#ask(file) };
-    const answer = await this.#last.answer;
-    // The program may have failed only because it was being replaced.
-    if ('problem' in answer) this.#last = null;
-    return answer;
+    const fingerprint = [file, ino, size, mtimeMs].join(' ');
+    if (this.#cached?.file !== fingerprint) this.#cached = { file: fingerprint, answer: this.#probe(file) };
+    const result = await this.#cached.answer;
+    // Do not cache a failure: the executable may have been in the middle of an update.
+    if ('problem' in result) this.#cached = null;
+    return result;
   }
 }

@@ -1,95 +1,100 @@
-import { MaxLine } from '../../../base/lines.ts';
+import { maxLineLength } from '../../../base/lines.ts';
 import { parseJson } from '../../../base/parse-json.ts';
 import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorEvent } from '../executor.ts';
-import { output } from './output.ts';
+import { outputEvent } from './output.ts';
 
-/** An event contains the whole file that a tool has written or read. Anything longer than this is not an event. */
-const maxLength = 16 * 1024 * 1024;
+/**
+ * Generous, because an event can contain a whole file that a tool wrote or read. Longer lines are not treated as
+ * events.
+ */
+const maxEventLength = 16 * 1024 * 1024;
 
-/** Braces show where an object ends, except for those inside strings. */
-const mark = /["{}]/g;
-const stringEnd = /["\\]/g;
+/** Braces outside strings show where an object ends. */
+const braceOrQuote = /["{}]/g;
+const quoteOrBackslash = /["\\]/g;
 
 export interface JsonLine {
   readonly json: unknown;
   readonly line: string;
 }
 
-/** A piece of output that completes no line of JSON. */
-export interface OtherOutput {
-  /** For the log, unless more of the line is to come. */
+/** A chunk of output that does not complete a JSON line. */
+export interface NonJsonOutput {
+  /** Output events for the log. Empty while the line is incomplete. */
   readonly events: readonly ExecutorEvent[];
   readonly isIncomplete: boolean;
 }
 
-/** Reads the output of a CLI that prints a JSON object in each line. Joins the pieces of long lines. */
-export class JsonLines {
-  #pieces: string[] = [];
+/** Parses the output of a CLI that prints one JSON object per line. Reassembles long lines that arrive in chunks. */
+export class JsonLineReader {
+  #chunks: string[] = [];
   #length = 0;
-  #depth = new Depth();
+  #depth = new DepthTracker();
 
-  take(piece: string, stream: OutputStream): JsonLine | OtherOutput {
-    if (stream === 'stderr') return { events: [output(piece, stream)], isIncomplete: false };
-    const whole = this.#completedBy(piece);
-    if (whole !== undefined) return whole;
+  push(chunk: string, stream: OutputStream): JsonLine | NonJsonOutput {
+    if (stream === 'stderr') return { events: [outputEvent(chunk, stream)], isIncomplete: false };
+    const jsonLine = this.#tryCompleteLine(chunk);
+    if (jsonLine !== undefined) return jsonLine;
     const isIncomplete = this.#length > 0;
-    return { events: isIncomplete ? [] : [output(piece, stream)], isIncomplete };
+    return { events: isIncomplete ? [] : [outputEvent(chunk, stream)], isIncomplete };
   }
 
-  /** Undefined if the line is incomplete or is not JSON. */
-  #completedBy(piece: string): JsonLine | undefined {
-    this.#pieces.push(piece);
-    this.#length += piece.length;
-    if (this.#mayGoOn(piece)) return undefined;
-    // Parse each line only once, however many pieces it came in: parsing a long line blocks the peer.
-    const line = piece.endsWith('}') ? this.#pieces.join('') : '';
-    this.#pieces = [];
+  /** Buffers the chunk. Returns undefined if the line is still incomplete or is not JSON. */
+  #tryCompleteLine(chunk: string): JsonLine | undefined {
+    this.#chunks.push(chunk);
+    this.#length += chunk.length;
+    if (this.#expectsMoreChunks(chunk)) return undefined;
+    // Parse each line only once, and not after every chunk: parsing a long line blocks the event loop.
+    const line = chunk.endsWith('}') ? this.#chunks.join('') : '';
+    this.#chunks = [];
     this.#length = 0;
-    this.#depth = new Depth();
+    this.#depth = new DepthTracker();
     const json = parseJson(line);
     return json === undefined ? undefined : { json, line };
   }
 
-  #mayGoOn(piece: string): boolean {
-    if (piece.length <= MaxLine || this.#length > maxLength || this.#pieces[0]?.startsWith('{') !== true) return false;
-    return this.#depth.after(piece) > 0;
+  #expectsMoreChunks(chunk: string): boolean {
+    if (chunk.length <= maxLineLength || this.#length > maxEventLength || this.#chunks[0]?.startsWith('{') !== true)
+      return false;
+    return this.#depth.scan(chunk) > 0;
   }
 }
 
-/** Counts the open objects as the text arrives. */
-class Depth {
+/** Tracks the nesting depth of JSON objects across chunks. */
+class DepthTracker {
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
 
-  after(piece: string): number {
-    let at = 0;
+  scan(chunk: string): number {
+    let index = 0;
     if (this.#isEscaped) {
-      at = 1;
+      index = 1;
       this.#isEscaped = false;
     }
-    while (at < piece.length) at = this.#isInString ? this.#passString(piece, at) : this.#passMark(piece, at);
-    this.#isEscaped = at > piece.length;
+    while (index < chunk.length)
+      index = this.#isInString ? this.#skipString(chunk, index) : this.#skipToBraceOrQuote(chunk, index);
+    this.#isEscaped = index > chunk.length;
     return this.#depth;
   }
 
-  #passMark(piece: string, at: number): number {
-    mark.lastIndex = at;
-    const found = mark.exec(piece);
-    if (found === null) return piece.length;
-    if (found[0] === '"') this.#isInString = true;
-    else this.#depth += found[0] === '{' ? 1 : -1;
-    return found.index + 1;
+  #skipToBraceOrQuote(chunk: string, index: number): number {
+    braceOrQuote.lastIndex = index;
+    const match = braceOrQuote.exec(chunk);
+    if (match === null) return chunk.length;
+    if (match[0] === '"') this.#isInString = true;
+    else this.#depth += match[0] === '{' ? 1 : -1;
+    return match.index + 1;
   }
 
-  /** Returns an index past the end of the piece if the piece's last character escapes the next one. */
-  #passString(piece: string, at: number): number {
-    stringEnd.lastIndex = at;
-    const found = stringEnd.exec(piece);
-    if (found === null) return piece.length;
-    if (found[0] === '\\') return found.index + 2;
+  /** Returns the next index to scan. The index is past the end if the chunk's last character escapes the next one. */
+  #skipString(chunk: string, index: number): number {
+    quoteOrBackslash.lastIndex = index;
+    const match = quoteOrBackslash.exec(chunk);
+    if (match === null) return chunk.length;
+    if (match[0] === '\\') return match.index + 2;
     this.#isInString = false;
-    return found.index + 1;
+    return match.index + 1;
   }
 }

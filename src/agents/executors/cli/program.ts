@@ -1,12 +1,12 @@
 import { open, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { run } from '../../../base/run.ts';
-import { isProgram, programIn } from '../../../sandbox/processes/search-path.ts';
-import type { Unusable } from '../executor.ts';
-import type { Product } from './version.ts';
+import { findExecutable, isExecutable } from '../../../sandbox/processes/search-path.ts';
+import type { UnusableReason } from '../executor.ts';
+import type { CliProduct } from './version.ts';
 
 /** An agent's CLI as installed on this PC. */
-export interface AgentProgram {
+export interface AgentExecutable {
   /** An absolute path without symbolic links. */
   readonly file: string;
   /** Absolute paths that the CLI needs to run: its own folder and, for a script, its package and Node. */
@@ -14,58 +14,59 @@ export interface AgentProgram {
 }
 
 /** Where to look for a CLI. */
-export interface ProgramPlace {
-  /** The file that a person has chosen; null to search the PATH. */
+export interface ExecutableLocation {
+  /** The executable that the user has configured, or null to search the PATH. */
   readonly path: string | null;
   readonly searchPath: string;
 }
 
-export async function findProgram(
-  { name, program, variable, install }: Product,
-  { path, searchPath }: ProgramPlace,
-): Promise<AgentProgram | Unusable> {
-  const found = path ?? (await programIn(searchPath.split(delimiter), program));
-  const file = found === null ? null : await programBehind(found, program, searchPath);
-  if (file === null || !(await isProgram(file))) {
-    const problem = path === null ? `no \`${program}\` on the PATH` : `no program at ${variable}=${path}`;
+export async function findAgentExecutable(
+  { name, program, pathVariable, install }: CliProduct,
+  { path, searchPath }: ExecutableLocation,
+): Promise<AgentExecutable | UnusableReason> {
+  const candidate = path ?? (await findExecutable(searchPath.split(delimiter), program));
+  const file = candidate === null ? null : await resolveShim(candidate, program, searchPath);
+  if (file === null || !(await isExecutable(file))) {
+    const problem = path === null ? `no \`${program}\` on the PATH` : `no program at ${pathVariable}=${path}`;
     return { problem, fixes: [`install ${name}`], how: install };
   }
-  return { file, readable: [dirname(file), ...(await scriptPlaces(file, searchPath))] };
+  return { file, readable: [dirname(file), ...(await findScriptPaths(file, searchPath))] };
 }
 
 /**
- * Version managers put links and scripts on the PATH that choose a version by the folder and settings of their caller. In
- * a clone that may be another one than the person's, or none. So the manager is asked for the program itself. Null if
- * there is none.
+ * Resolves a version manager's shim to the real executable, or returns null if there is none. A shim picks a version by
+ * the caller's folder and settings. Inside a clone, it could pick a different version than the user's, or none.
  */
-async function programBehind(found: string, program: string, searchPath: string): Promise<string | null> {
-  const file = await realpath(found).catch(() => null);
-  if (file === null || !(await isProgram(file))) return null;
-  const manager = await managerOf(file, searchPath);
+async function resolveShim(candidate: string, program: string, searchPath: string): Promise<string | null> {
+  const file = await realpath(candidate).catch(() => null);
+  if (file === null || !(await isExecutable(file))) return null;
+  const manager = await findVersionManager(file, searchPath);
   if (manager === null) return file;
-  // Otherwise mise may ask the network for newer versions.
+  // Without MISE_OFFLINE, mise may check the network for newer versions.
   const env = { ...process.env, PATH: searchPath, MISE_OFFLINE: '1' };
-  const { failed, stdout } = await run(manager, ['which', program], { cwd: dirname(found), env });
+  const { failed, stdout } = await run(manager, ['which', program], { cwd: dirname(candidate), env });
   return failed ? null : realpath(stdout.trim()).catch(() => null);
 }
 
-/** The version manager that a link leads to, or that a script calls; null for a program. */
-async function managerOf(file: string, searchPath: string): Promise<string | null> {
+/** Returns the version manager behind a shim, or null if `file` is not a shim. */
+async function findVersionManager(file: string, searchPath: string): Promise<string | null> {
   if (basename(file) === 'mise') return file;
   if (basename(file) === 'volta-shim') return join(dirname(file), 'volta');
-  return /^# asdf-plugin: /m.test(await beginning(file)) ? programIn(searchPath.split(delimiter), 'asdf') : null;
+  return /^# asdf-plugin: /m.test(await readFileHead(file))
+    ? findExecutable(searchPath.split(delimiter), 'asdf')
+    : null;
 }
 
-/** Most installations are a single binary. A script also needs the rest of its package and its interpreter. */
-async function scriptPlaces(file: string, searchPath: string): Promise<readonly string[]> {
-  const [, interpreter] = /^#!\S*?([\w.-]+)(?:\s+([\w.-]+))?\s*\n/.exec(await beginning(file)) ?? [];
+/** Returns the extra paths that a script needs: its package and its interpreter. Returns none for a binary. */
+async function findScriptPaths(file: string, searchPath: string): Promise<readonly string[]> {
+  const [, interpreter] = /^#!\S*?([\w.-]+)(?:\s+([\w.-]+))?\s*\n/.exec(await readFileHead(file)) ?? [];
   if (interpreter === undefined) return [];
-  const node = await programIn(searchPath.split(delimiter), 'node');
-  const places = [await packageOf(dirname(file)), node, node === null ? null : await realpath(node)];
-  return places.filter((place) => place !== null);
+  const node = await findExecutable(searchPath.split(delimiter), 'node');
+  const paths = [await findPackageRoot(dirname(file)), node, node === null ? null : await realpath(node)];
+  return paths.filter((path) => path !== null);
 }
 
-async function beginning(file: string): Promise<string> {
+async function readFileHead(file: string): Promise<string> {
   const handle = await open(file);
   try {
     const { buffer, bytesRead } = await handle.read({ buffer: Buffer.alloc(256), position: 0 });
@@ -75,8 +76,8 @@ async function beginning(file: string): Promise<string> {
   }
 }
 
-async function packageOf(folder: string): Promise<string | null> {
-  const isThere = await stat(join(folder, 'package.json')).catch(() => null);
-  if (isThere !== null) return folder;
-  return dirname(folder) === folder ? null : packageOf(dirname(folder));
+async function findPackageRoot(folder: string): Promise<string | null> {
+  const manifestStats = await stat(join(folder, 'package.json')).catch(() => null);
+  if (manifestStats !== null) return folder;
+  return dirname(folder) === folder ? null : findPackageRoot(dirname(folder));
 }

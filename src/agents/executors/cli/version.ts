@@ -1,46 +1,53 @@
-import type { Ran } from '../../../base/run.ts';
-import type { Unusable } from '../executor.ts';
+import type { RunResult } from '../../../base/run.ts';
+import type { UnusableReason } from '../executor.ts';
 
-/** An agent's CLI, as its maker calls it. */
-export interface Product {
+/** Describes an agent CLI product, such as Claude Code or Codex. */
+export interface CliProduct {
   readonly name: string;
-  /** The name of its program. */
+  /** The name of the executable. */
   readonly program: string;
-  /** The variable with which a person chooses the program's file. */
-  readonly variable: string;
-  /** The command that installs it. */
+  /** The environment variable that overrides the path of the executable. */
+  readonly pathVariable: string;
+  /** The shell command that installs the CLI. */
   readonly install: string;
-  /** The command that updates it. */
+  /** The shell command that updates the CLI. */
   readonly update: string;
-  /** The first version that passes the tests with the real CLI, such as `2.1.300`. */
-  readonly oldest: string;
-  /** The minor version up to which it was tested. Patches come out daily and need no word. */
-  readonly tested: readonly [major: number, minor: number];
+  /** The oldest version that passes the tests against the real CLI, such as `2.1.300`. */
+  readonly minVersion: string;
+  /** The newest minor version that was tested. Patch releases come out daily and cause no warning. */
+  readonly maxTestedVersion: readonly [major: number, minor: number];
 }
 
-/** Reads the answer to `--version`. */
-export function versionIn(product: Product, file: string, told: Ran): string | Unusable {
-  const { name, oldest } = product;
-  const [version] = /\d+\.\d+\.\d+\S*/.exec(told.stdout) ?? [];
-  if (!told.failed && version !== undefined) {
-    const isOld = version.localeCompare(oldest, 'en', { numeric: true }) < 0;
-    return isOld ? unfit(product, `${name} ${version} is older than ${oldest}`) : version;
+/** Parses the output of `--version`, and checks it against the minimum version. */
+export function parseCliVersion(product: CliProduct, file: string, result: RunResult): string | UnusableReason {
+  const { name, minVersion } = product;
+  const [version] = /\d+\.\d+\.\d+\S*/.exec(result.stdout) ?? [];
+  if (!result.failed && version !== undefined) {
+    const isTooOld = version.localeCompare(minVersion, 'en', { numeric: true }) < 0;
+    return isTooOld ? unsupportedVersion(product, `${name} ${version} is older than ${minVersion}`) : version;
   }
-  const said = (told.stderr || told.stdout).trim().split('\n').at(-1) ?? '';
-  return { problem: `\`${file} --version\` fails (${said.slice(0, 200)})`, fixes: [`reinstall ${name}`] };
+  const lastLine = (result.stderr || result.stdout).trim().split('\n').at(-1) ?? '';
+  return { problem: `\`${file} --version\` fails (${lastLine.slice(0, 200)})`, fixes: [`reinstall ${name}`] };
 }
 
-/** This version cannot run agents, but another one can. */
-export const unfit = ({ name, update }: Product, problem: string): Unusable => ({
+/** The problem to report if this version cannot run agents, but an update would. */
+export const unsupportedVersion = ({ name, update }: CliProduct, problem: string): UnusableReason => ({
   problem,
   fixes: [`update ${name}`],
   how: update,
 });
 
-/** Warns once of each version that is newer than all that were tested. `warned` remembers them. */
-export function newerWarnings({ name, tested }: Product, version: string, warned: Set<string>): readonly string[] {
+/**
+ * Returns a warning if the version is newer than all tested versions. Warns once per version, and records it in
+ * `warned`.
+ */
+export function untestedVersionWarnings(
+  { name, maxTestedVersion }: CliProduct,
+  version: string,
+  warned: Set<string>,
+): readonly string[] {
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  const isNewer = major > tested[0] || (major === tested[0] && minor > tested[1]);
+  const isNewer = major > maxTestedVersion[0] || (major === maxTestedVersion[0] && minor > maxTestedVersion[1]);
   if (!isNewer || warned.has(version)) return [];
   warned.add(version);
   return [`${name} ${version} is newer than this version of issue-mesh, which may not know it well`];

@@ -1,32 +1,34 @@
 import { run } from '../../../base/run.ts';
-import { type Product, unfit, versionIn } from '../cli/version.ts';
-import type { Unusable } from '../executor.ts';
-import type { OwnCodex } from './settings.ts';
+import { type CliProduct, parseCliVersion, unsupportedVersion } from '../cli/version.ts';
+import type { UnusableReason } from '../executor.ts';
+import type { UserCodexCli } from './settings.ts';
 
-export const codex: Product = {
+export const codex: CliProduct = {
   name: 'Codex',
   program: 'codex',
-  variable: 'CODEX_PATH',
+  pathVariable: 'CODEX_PATH',
   install: 'npm install -g @openai/codex',
   update: 'npm install -g @openai/codex',
-  oldest: '0.150',
-  tested: [0, 177],
+  minVersion: '0.150',
+  maxTestedVersion: [0, 177],
 };
 
-/** An agent cannot work without these. */
-const needed = ['--json', '--cd', '--skip-git-repo-check'];
+const requiredOptions = ['--json', '--cd', '--skip-git-repo-check'];
 
 export interface CodexVersion {
-  /** `0.177.3` */
+  /** For example, `0.177.3`. */
   readonly version: string;
 }
 
-/** Asks the CLI for its version and options. */
-export async function askVersion(file: string, { home: cwd, env }: OwnCodex): Promise<CodexVersion | Unusable> {
-  const ask = (...args: string[]) => run(file, args, { cwd, env });
-  const [told, help] = await Promise.all([ask('--version'), ask('exec', '--help')]);
-  const version = versionIn(codex, file, told);
+/** Probes the CLI for its version, and checks that it supports the required options. */
+export async function probeCodexVersion(
+  file: string,
+  { home: cwd, env }: UserCodexCli,
+): Promise<CodexVersion | UnusableReason> {
+  const runCli = (...args: string[]) => run(file, args, { cwd, env });
+  const [versionOutput, help] = await Promise.all([runCli('--version'), runCli('exec', '--help')]);
+  const version = parseCliVersion(codex, file, versionOutput);
   if (typeof version !== 'string') return version;
-  const missing = needed.find((option) => !help.stdout.includes(option));
-  return missing === undefined ? { version } : unfit(codex, `Codex ${version} has no option ${missing}`);
+  const missing = requiredOptions.find((option) => !help.stdout.includes(option));
+  return missing === undefined ? { version } : unsupportedVersion(codex, `Codex ${version} has no option ${missing}`);
 }

@@ -1,32 +1,32 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Needs } from '../../../sandbox/sandbox.ts';
-import type { KeyGate } from '../gate/gate-server.ts';
+import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
+import type { ApiProxy } from '../gate/gate-server.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';
 
-/** How one run of the CLI gets to the model. */
+/** How one run of the CLI reaches the model. */
 export interface CodexModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly config: Readonly<Record<string, TomlValue>>;
-  readonly needs: Pick<Needs, 'hosts' | 'login'>;
+  readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
 }
 
-const passVariable = 'ISSUE_MESH_PASS';
-const provider = 'issue-mesh';
+const sessionTokenVariable = 'ISSUE_MESH_PASS';
+const providerName = 'issue-mesh';
 
-/** The agent gets the gate's pass in place of the key. */
-export const gateAccess = ({ url, pass }: Pick<KeyGate, 'url' | 'pass'>): CodexModelAccess => ({
-  env: { [passVariable]: pass },
+/** Routes the CLI through the API proxy, with the session token in place of the key. */
+export const codexProxyAccess = ({ url, pass: sessionToken }: Pick<ApiProxy, 'url' | 'pass'>): CodexModelAccess => ({
+  env: { [sessionTokenVariable]: sessionToken },
   config: {
-    model_provider: provider,
+    model_provider: providerName,
     model_providers: {
-      [provider]: {
-        name: provider,
+      [providerName]: {
+        name: providerName,
         base_url: url,
         wire_api: 'responses',
-        env_key: passVariable,
+        env_key: sessionTokenVariable,
         supports_websockets: false,
       },
     },
@@ -34,24 +34,24 @@ export const gateAccess = ({ url, pass }: Pick<KeyGate, 'url' | 'pass'>): CodexM
   needs: { hosts: [new URL(url).host] },
 });
 
-/** The CLI calls the model and renews a login here. */
-const openAi = ['chatgpt.com', 'auth.openai.com'];
+/** The hosts on which the CLI calls the model and refreshes its login. */
+const openAiHosts = ['chatgpt.com', 'auth.openai.com'];
 
 /**
- * The CLI talks to OpenAI itself, with the person's login. It follows this link also when it renews the login: a copy
- * would soon be out of date, and renewing it would log the person out.
+ * Lets the CLI call OpenAI directly with the user's login. The login file is symlinked, and the CLI refreshes it
+ * through the symlink. A copy would soon be stale, and refreshing it would log the user out.
  */
-export async function ownAccess(
-  { own, chatGptUrl }: Pick<CodexSettings, 'own' | 'chatGptUrl'>,
+export async function setUpUserLoginAccess(
+  { own: userCli, chatGptUrl }: Pick<CodexSettings, 'own' | 'chatGptUrl'>,
   folder: string,
 ): Promise<CodexModelAccess> {
-  await symlink(join(own.folder, loginFile), join(folder, loginFile));
+  await symlink(join(userCli.folder, loginFile), join(folder, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
-  const login = { folder: own.folder, file: loginFile, variables: [], replaced: {}, usesUserShell: true, names };
-  if (chatGptUrl === null) return { env: {}, config: {}, needs: { hosts: openAi, login } };
+  const login = { folder: userCli.folder, file: loginFile, variables: [], replaced: {}, usesUserShell: true, names };
+  if (chatGptUrl === null) return { env: {}, config: {}, needs: { hosts: openAiHosts, login } };
   return {
     env: {},
     config: { openai_base_url: `${chatGptUrl}/codex`, chatgpt_base_url: `${chatGptUrl}/backend-api/` },
-    needs: { hosts: [...openAi, new URL(chatGptUrl).host], login },
+    needs: { hosts: [...openAiHosts, new URL(chatGptUrl).host], login },
   };
 }

@@ -1,26 +1,31 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
-import { parseAs } from '../../../base/parse-json.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
 import { killGroup } from '../../../base/run.ts';
-import type { OwnCodex } from './settings.ts';
+import type { UserCodexCli } from './settings.ts';
 
-/** The CLI may ask OpenAI first. The peer does not start before this is over. */
-const longestMs = 5_000;
+/** The CLI may contact OpenAI first. Keep this short, because the peer's startup waits for it. */
+const timeoutMs = 5_000;
 
-const answerSchema = z.object({
+const responseSchema = z.object({
   id: z.literal(2),
   result: z.object({ account: z.object({ type: z.string(), email: z.string().min(1) }) }),
 });
 
 /**
- * Whose ChatGPT plan the CLI is logged in to; null if it does not say. The login itself belongs to the CLI alone, so
- * the peer asks it over its own protocol (`codex app-server`) for the account's name.
+ * Returns the email of the ChatGPT account that the CLI is logged in to, or null if unknown. Only the CLI may use that
+ * login, so the peer queries it through `codex app-server`.
  */
-export async function planAccount(program: string, { home, env }: OwnCodex): Promise<string | null> {
-  const child = spawn(program, ['app-server'], { cwd: home, env, stdio: ['pipe', 'pipe', 'ignore'], detached: true });
+export async function readChatGptAccount(executable: string, { home, env }: UserCodexCli): Promise<string | null> {
+  const child = spawn(executable, ['app-server'], {
+    cwd: home,
+    env,
+    stdio: ['pipe', 'pipe', 'ignore'],
+    detached: true,
+  });
   const { promise, resolve } = Promise.withResolvers<string | null>();
-  const tooLate = setTimeout(() => resolve(null), longestMs);
+  const timer = setTimeout(() => resolve(null), timeoutMs);
   child.once('error', () => resolve(null)).once('close', () => resolve(null));
   child.stdin.on('error', () => resolve(null));
   for (const message of [
@@ -30,14 +35,14 @@ export async function planAccount(program: string, { home, env }: OwnCodex): Pro
   ])
     child.stdin.write(`${JSON.stringify(message)}\n`);
   createInterface({ input: child.stdout }).on('line', (line) => {
-    const answer = parseAs(answerSchema, line);
-    if (answer !== null) resolve(answer.result.account.email);
+    const response = parseJsonAs(responseSchema, line);
+    if (response !== null) resolve(response.result.account.email);
   });
   try {
     return await promise;
   } finally {
-    clearTimeout(tooLate);
-    // npm's script starts the program as its child.
+    clearTimeout(timer);
+    // Kill the whole process group: npm's wrapper script runs the binary as a child.
     killGroup(child.pid, 'SIGKILL');
   }
 }

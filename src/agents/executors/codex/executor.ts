@@ -1,176 +1,197 @@
 import { run as runProgram } from '../../../base/run.ts';
 import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { newStderrTail, runLimited } from '../../../sandbox/limits/limited.ts';
-import { Asked } from '../cli/asked.ts';
-import { type Driven, drive, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
-import { declined, noted, planUsed } from '../cli/output.ts';
-import type { AgentProgram } from '../cli/program.ts';
-import { newerWarnings } from '../cli/version.ts';
-import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, Unusable, Usable } from '../executor.ts';
-import type { KeyGate } from '../gate/gate-server.ts';
-import { metered } from '../gate/metered.ts';
+import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/limited.ts';
+import { ProbeCache } from '../cli/asked.ts';
+import { type DrivableAgent, driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
+import { declineRun, meshLogEvent, planUsageEvent } from '../cli/output.ts';
+import type { AgentExecutable } from '../cli/program.ts';
+import { untestedVersionWarnings } from '../cli/version.ts';
+import type {
+  Executor,
+  ExecutorContext,
+  ExecutorEvent,
+  ExecutorOutcome,
+  UnusableReason,
+  Usability,
+} from '../executor.ts';
+import type { ApiProxy } from '../gate/gate-server.ts';
+import { runMetered } from '../gate/metered.ts';
 import { PriceList } from '../gate/prices.ts';
-import { isFree } from '../own-model.ts';
-import { askVersion, type CodexVersion, codex } from './abilities.ts';
-import { gateAccess, ownAccess } from './access.ts';
-import { codexCommand } from './command.ts';
-import { loginFor, noKey } from './login.ts';
-import { modelFor } from './model.ts';
-import { outcomeOf, quotaOf } from './outcome.ts';
+import { isFreeModel } from '../own-model.ts';
+import { type CodexVersion, codex, probeCodexVersion } from './abilities.ts';
+import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
+import { buildCodexCommand } from './command.ts';
+import { placeholderKey, resolveCodexLogin } from './login.ts';
+import { toCodexModel } from './model.ts';
+import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';
 import { findCodex } from './program.ts';
 import { ResponsesApi } from './responses-api.ts';
-import { savedSession } from './session.ts';
+import { findCodexSession } from './session.ts';
 import { SessionLog } from './session-log.ts';
-import { type CodexLogin, type CodexSettings, loginText } from './settings.ts';
+import { type CodexLogin, type CodexSettings, describeCodexLogin } from './settings.ts';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
-/** The CLI of this PC, and how it logs in. */
-interface Cli extends CodexVersion {
-  readonly program: AgentProgram;
+/** The Codex installation found on this PC, and its login. */
+interface InstalledCli extends CodexVersion {
+  readonly program: AgentExecutable;
   readonly login: CodexLogin;
 }
 
-/** What all tries of one run share. */
-interface Run extends Cli {
-  /** Null with the CLI's own login: the CLI then calls the API itself. */
-  readonly paid: { readonly gate: KeyGate; readonly api: ResponsesApi } | null;
+/** State shared by all launches of the CLI within one run. */
+interface RunState extends InstalledCli {
+  /** The API proxy. Null with the CLI's own login, where the CLI calls the API directly. */
+  readonly billed: { readonly proxy: ApiProxy; readonly api: ResponsesApi } | null;
   readonly hasSandbox: boolean;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
 }
 
 /**
- * Runs OpenAI's Codex CLI, headless. It gets no API key: it calls the API through a gate of the peer. With a ChatGPT
- * plan, the CLI uses its own login, and the peer takes no part in that.
+ * Runs OpenAI's Codex CLI headless. The CLI never gets the API key: it calls the API through the peer's API proxy. With
+ * a ChatGPT plan, the CLI uses its own login and bypasses the peer.
  */
 export class CodexExecutor implements Executor {
   readonly name = 'codex';
   readonly session = 'codex';
   readonly coAuthor = codexIdentity;
-  /** Known once the login has been looked at. */
+  /** Valid once the login has been detected. */
   isPrepaid = false;
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
-  readonly #version: Asked<CodexVersion>;
-  readonly #warned = new Set<string>();
+  readonly #versionCache: ProbeCache<CodexVersion>;
+  readonly #warnedVersions = new Set<string>();
 
   constructor(settings: CodexSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
-    this.#version = new Asked((file) => askVersion(file, settings.own));
+    this.#versionCache = new ProbeCache((file) => probeCodexVersion(file, settings.own));
   }
 
-  async usable(): Promise<Usable> {
-    const found = await this.#find();
-    if ('problem' in found) return { usable: false, ...found };
-    return { usable: true, about: `Codex ${found.version}, ${loginText(found.login)}` };
+  async usable(): Promise<Usability> {
+    const cli = await this.#detectCli();
+    if ('problem' in cli) return { usable: false, ...cli };
+    return { usable: true, about: `Codex ${cli.version}, ${describeCodexLogin(cli.login)}` };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
-    const found = await this.#find();
-    if ('problem' in found) return declined(found, onEvent);
-    for (const note of [...newerWarnings(codex, found.version, this.#warned), ...notesAbout(context)])
-      onEvent(noted(note));
-    const hasSandbox = !context.isConfined && (await this.#hasSandbox(found.program));
-    const driveWith = (paid: Run['paid']): Promise<ExecutorOutcome> => {
-      const agent: Driven = {
+    const cli = await this.#detectCli();
+    if ('problem' in cli) return declineRun(cli, onEvent);
+    for (const warning of [
+      ...untestedVersionWarnings(codex, cli.version, this.#warnedVersions),
+      ...specialistWarnings(context),
+    ])
+      onEvent(meshLogEvent(warning));
+    const hasSandbox = !context.isConfined && (await this.#hasSandbox(cli.program));
+    const driveWith = (billed: RunState['billed']): Promise<ExecutorOutcome> => {
+      const agent: DrivableAgent = {
         name: codex.name,
         backoffMs: this.#settings.backoffMs,
-        savedSession: async () => savedSession(context.sessionDir)?.id ?? null,
-        start: (start, limited) => this.#try({ ...found, hasSandbox, paid, context: limited, onEvent }, start),
+        savedSession: async () => findCodexSession(context.sessionDir)?.id ?? null,
+        start: (launch, limitedContext) =>
+          this.#launch({ ...cli, hasSandbox, billed, context: limitedContext, onEvent }, launch),
       };
-      return drive(agent, context, onEvent);
+      return driveAgent(agent, context, onEvent);
     };
-    if (found.login.type !== 'api-key') return driveWith(null);
-    const { key, headers = {}, baseUrl = this.#settings.baseUrl } = found.login;
+    if (cli.login.type !== 'api-key') return driveWith(null);
+    const { key, headers = {}, baseUrl = this.#settings.baseUrl } = cli.login;
     const api = new ResponsesApi();
     const server = { login: { type: 'auth-token', key, headers }, baseUrl, dialect: api, watch: api.watch } as const;
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, maxCalls: context.limits.turns };
-    return metered({ ...server, ...billing, context, onEvent }, ({ gate }) => driveWith({ gate, api }));
+    return runMetered({ ...server, ...billing, context, onEvent }, ({ proxy }) => driveWith({ proxy, api }));
   }
 
-  async #find(): Promise<Cli | Unusable> {
+  async #detectCli(): Promise<InstalledCli | UnusableReason> {
     const program = await findCodex(this.#settings);
     if ('problem' in program) return program;
-    const version = await this.#version.of(program.file);
+    const version = await this.#versionCache.get(program.file);
     if ('problem' in version) return version;
-    const login = await loginFor(this.#settings, program.file);
+    const login = await resolveCodexLogin(this.#settings, program.file);
     if ('problem' in login) return login;
     const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
-    // A nearby server that wants a key is probably a gateway to a billed one.
+    // A local server that requires a key is probably a gateway to a billed API.
     this.isPrepaid =
-      login.type !== 'api-key' || (login.key === noKey && isFree(name && url ? { name, url } : null, this.#prices));
+      login.type !== 'api-key' ||
+      (login.key === placeholderKey && isFreeModel(name && url ? { name, url } : null, this.#prices));
     return { program, login, ...version };
   }
 
-  /** Without the peer's sandbox, the CLI's own confines the agent, if it works here. */
-  async #hasSandbox({ file }: AgentProgram): Promise<boolean> {
+  /** Checks whether the CLI's built-in sandbox works on this PC. It confines the agent if the peer has no sandbox. */
+  async #hasSandbox({ file }: AgentExecutable): Promise<boolean> {
     const { home: cwd, env } = this.#settings.own;
     return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
   }
 
-  async #try(run: Run, start: LaunchOptions): Promise<RunOutcome> {
-    const { program, login, paid, hasSandbox, context, onEvent } = run;
-    const { limits, signal, confine, seenCwd, sessionDir } = context;
-    const before = start.resumed === null ? null : savedSession(sessionDir);
-    let log = before === null ? null : SessionLog.continued(before.file);
-    const access = (folder: string) =>
-      paid === null ? ownAccess(this.#settings, folder) : Promise.resolve(gateAccess(paid.gate));
-    const { command, needs } = await codexCommand(
+  async #launch(run: RunState, launch: LaunchOptions): Promise<RunOutcome> {
+    const { program, login, billed, hasSandbox, context, onEvent } = run;
+    const { limits, signal, confine, sandboxCwd, sessionDir } = context;
+    const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir);
+    let log = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
+    const setUpAccess = (folder: string) =>
+      billed === null ? setUpUserLoginAccess(this.#settings, folder) : Promise.resolve(codexProxyAccess(billed.proxy));
+    const { command, needs } = await buildCodexCommand(
       context,
-      { file: program.file, hasSandbox, access, model: login.type === 'api-key' ? login.model : undefined },
-      start,
+      { file: program.file, hasSandbox, setUpAccess, model: login.type === 'api-key' ? login.model : undefined },
+      launch,
     );
-    const transcript = new CodexTranscript(seenCwd);
-    const stderrTail = newStderrTail();
-    const over = new AbortController();
-    const follow = (): boolean => {
-      const refusal = paid?.api.refusal ?? null;
-      if (refusal !== null && quotaOf(refusal, wallMs(Date.now())) !== null) over.abort();
-      // A new conversation gets its file a moment after the start.
-      const recorded = log === null ? savedSession(sessionDir) : null;
-      log ??= recorded === null ? null : new SessionLog(recorded.file);
+    const transcript = new CodexTranscript(sandboxCwd);
+    const stderrTail = createStderrTail();
+    const abortController = new AbortController();
+    const pollSessionLog = (): boolean => {
+      const refusal = billed?.api.lastError ?? null;
+      if (refusal !== null && toQuotaOutcome(refusal, wallMs(Date.now())) !== null) abortController.abort();
+      // The file of a new conversation appears shortly after the launch.
+      const newSession = log === null ? findCodexSession(sessionDir) : null;
+      log ??= newSession === null ? null : new SessionLog(newSession.file);
       if (log?.update() !== true) return false;
       if (log.model !== null) onEvent({ type: 'model', name: log.model });
-      if (paid === null) for (const event of usageIn(log)) onEvent(event);
-      if (paid === null && log.calls > limits.turns) over.abort();
+      if (billed === null) for (const event of usageEvents(log)) onEvent(event);
+      if (billed === null && log.calls > limits.turns) abortController.abort();
       return true;
     };
-    const exit = await runLimited(
+    const exit = await runWithTimeLimits(
       await confine(command, { ...needs, readable: program.readable, writable: [] }),
       limits,
-      AbortSignal.any([signal, over.signal]),
+      AbortSignal.any([signal, abortController.signal]),
       (line, stream) => {
-        for (const event of transcript.take(line, stream)) onEvent(event);
+        for (const event of transcript.push(line, stream)) onEvent(event);
         if (stream === 'stderr') stderrTail.push(line);
       },
       () => transcript.madeProgress,
-      follow,
+      pollSessionLog,
     );
-    while (follow());
+    while (pollSessionLog());
     if (signal.aborted) return { type: 'interrupted' };
-    if (paid === null && log !== null && log.calls > limits.turns)
+    if (billed === null && log !== null && log.calls > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
-    const refusal = paid?.api.refusal ?? null;
-    const said = { transcript, log, refusal, stderrTail: stderrTail.all };
-    return outcomeOf({ exit, ...said, limits, login, isResumed: start.resumed !== null, now: wallMs(Date.now()) });
+    const refusal = billed?.api.lastError ?? null;
+    const diagnostics = { transcript, log, refusal, stderrTail: stderrTail.lines };
+    return toCodexOutcome({
+      exit,
+      ...diagnostics,
+      limits,
+      login,
+      isResumed: launch.resumedId !== null,
+      now: wallMs(Date.now()),
+    });
   }
 }
 
-const usageIn = ({ tokens: { input, output }, windows }: SessionLog): readonly ExecutorEvent[] => [
+const usageEvents = ({ tokens: { input, output }, windows }: SessionLog): readonly ExecutorEvent[] => [
   { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
-  ...windows.map(({ used_percent, resets_at }) => planUsed(used_percent, resets_at)),
+  ...windows.map(({ used_percent, resets_at }) => planUsageEvent(used_percent, resets_at)),
 ];
 
-/** What of a specialist does not apply to Codex. */
-function notesAbout({ specialist: { model, tools, disallowedTools } }: ExecutorContext): readonly string[] {
-  const isOther = model !== null && model !== 'inherit' && modelFor(model) === null;
+/** Returns warnings about the specialist's settings that Codex cannot honor. */
+function specialistWarnings({ specialist: { model, tools, disallowedTools } }: ExecutorContext): readonly string[] {
+  const isClaudeModel = model !== null && model !== 'inherit' && toCodexModel(model) === null;
   return [
-    ...(isOther ? [`Codex uses its own default model, because the specialist's ${model} is one of Claude's`] : []),
+    ...(isClaudeModel
+      ? [`Codex uses its own default model, because the specialist's ${model} is one of Claude's`]
+      : []),
     ...((tools === null || tools.some((tool) => tool.startsWith('Bash'))) && !disallowedTools.includes('Bash')
       ? []
       : ['Codex always has its shell, although the specialist does not allow Bash']),

@@ -1,19 +1,22 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type AgentProgram, findProgram, type ProgramPlace } from '../cli/program.ts';
-import type { Unusable } from '../executor.ts';
+import { type AgentExecutable, type ExecutableLocation, findAgentExecutable } from '../cli/program.ts';
+import type { UnusableReason } from '../executor.ts';
 import { codex } from './abilities.ts';
 
-/** The CLI as installed on this PC. */
-export async function findCodex(settings: ProgramPlace): Promise<AgentProgram | Unusable> {
-  const program = await findProgram(codex, settings);
-  if ('problem' in program) return program;
-  const packages = await Promise.all(program.readable.map(packagesBeside));
-  return { ...program, readable: [...program.readable, ...packages.flat()] };
+/** Locates the Codex executable and the paths that it needs to run. */
+export async function findCodex(settings: ExecutableLocation): Promise<AgentExecutable | UnusableReason> {
+  const executable = await findAgentExecutable(codex, settings);
+  if ('problem' in executable) return executable;
+  const packages = await Promise.all(executable.readable.map(findSiblingPackages));
+  return { ...executable, readable: [...executable.readable, ...packages.flat()] };
 }
 
-/** npm installs the program itself as a package of its own, beside the one with the script that starts it. */
-async function packagesBeside(folder: string): Promise<readonly string[]> {
+/**
+ * Returns the sibling `codex-*` packages. npm installs the native binary as a separate package next to the launcher
+ * script's package.
+ */
+async function findSiblingPackages(folder: string): Promise<readonly string[]> {
   const scope = dirname(folder);
   if (!scope.endsWith('/@openai')) return [];
   const names = await readdir(scope).catch((): string[] => []);

@@ -1,33 +1,35 @@
 import { z } from 'zod';
-import { parseAs } from '../../../base/parse-json.ts';
-import { epochSeconds, tokenCount } from '../figures.ts';
-import { eventReader, type ResponseObserver, type Telling } from '../gate/answer-usage.ts';
-import type { GateWatch } from '../gate/api-call.ts';
-import type { Dialect } from '../gate/key-gate.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../figures.ts';
+import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../gate/answer-usage.ts';
+import type { UpstreamWatcher } from '../gate/api-call.ts';
+import type { ApiDialect } from '../gate/key-gate.ts';
 
-/** An answer of OpenAI's API that is an error. */
-export interface ApiAnswer {
+/** An error response from OpenAI's API. */
+export interface OpenAiError {
   readonly status: number;
-  /** Such as `insufficient_quota`; null if it names none. */
+  /** For example, `insufficient_quota`. Null if the response has no code. */
   readonly code: string | null;
   readonly message: string;
-  /** From `retry-after`, in seconds; null if the API does not say when to try again. */
-  readonly retryAfterS: number | null;
-  /** When a plan's limit ends, in seconds since the epoch. A gateway may use a plan for its calls. */
-  readonly resetsAtS: number | null;
+  /** The `retry-after` header in seconds, or null if it is absent. */
+  readonly retryAfterSeconds: number | null;
+  /**
+   * When a subscription plan's limit resets, in seconds since the epoch. A gateway may make its calls on such a plan.
+   */
+  readonly resetsAtSeconds: number | null;
 }
 
-/** In characters. The last event repeats everything that the model has written. */
-const maxEvent = 16 * 1024 * 1024;
+/** Generous, because the last event repeats the model's entire output. */
+const maxEventLength = 16 * 1024 * 1024;
 
 const completedSchema = z.object({
   response: z.object({
     model: z.string().max(200).catch(''),
     usage: z.object({
-      input_tokens: tokenCount,
-      output_tokens: tokenCount,
+      input_tokens: tokenCountSchema,
+      output_tokens: tokenCountSchema,
       input_tokens_details: z
-        .object({ cached_tokens: tokenCount.catch(0), cache_write_tokens: tokenCount.catch(0) })
+        .object({ cached_tokens: tokenCountSchema.catch(0), cache_write_tokens: tokenCountSchema.catch(0) })
         .catch({ cached_tokens: 0, cache_write_tokens: 0 }),
     }),
   }),
@@ -37,53 +39,63 @@ const errorSchema = z.object({
     message: z.string().catch(''),
     code: z.string().nullish(),
     type: z.string().nullish(),
-    resets_at: epochSeconds.nullish().catch(null),
+    resets_at: epochSecondsSchema.nullish().catch(null),
   }),
 });
 
 const failedSchema = z.object({ response: errorSchema });
 
-/** Errors in the middle of an answer have no status, only a code. These pass; Codex tries again at once, for some seconds. */
-const passing: ReadonlyMap<string, number> = new Map([
+/**
+ * Maps transient mid-stream errors, which have only a code, to HTTP statuses. Codex retries these immediately, for a
+ * few seconds.
+ */
+const transientErrorStatuses: ReadonlyMap<string, number> = new Map([
   ['rate_limit_exceeded', 429],
   ['slow_down', 429],
   ['server_error', 500],
   ['server_is_overloaded', 503],
 ]);
 
-/** OpenAI's Responses API, as the gate sees it during one run. */
-export class ResponsesApi implements Dialect {
-  readonly openPaths = /^\/responses$/;
-  readonly passedOn =
+/** The API proxy's dialect for OpenAI's Responses API. Each run has its own instance. */
+export class ResponsesApi implements ApiDialect {
+  readonly allowedPaths = /^\/responses$/;
+  readonly allowedHeaders =
     /^(?:accept|content-type|user-agent|originator|version|session-id|thread-id|openai-beta|x-c[\w-]*)$/;
-  /** The last error that the API has answered since its last good answer; null if there is none. */
-  refusal: ApiAnswer | null = null;
+  /** The last API error since the last successful response, or null. */
+  lastError: OpenAiError | null = null;
 
-  readonly watch: GateWatch = ({ status, headers: { 'retry-after': wait }, text }) => {
+  readonly watch: UpstreamWatcher = ({ status, headers: { 'retry-after': retryAfter }, text }) => {
     if (status < 400) return;
-    const retryAfterS = typeof wait === 'string' && /^\d{1,9}$/.test(wait) ? Number(wait) : null;
-    const { code, type, message = '', resets_at: resetsAtS = null } = parseAs(errorSchema, text)?.error ?? {};
-    this.refusal = { status, code: code ?? type ?? null, message, retryAfterS, resetsAtS };
+    const retryAfterSeconds =
+      typeof retryAfter === 'string' && /^\d{1,9}$/.test(retryAfter) ? Number(retryAfter) : null;
+    const { code, type, message = '', resets_at: resetsAtS = null } = parseJsonAs(errorSchema, text)?.error ?? {};
+    this.lastError = { status, code: code ?? type ?? null, message, retryAfterSeconds, resetsAtSeconds: resetsAtS };
   };
 
-  /** A stream reports its usage only in its last event. Any other answer is estimated. */
-  readonly listen = (_: string, { tell, usageOf, estimate }: Telling): ResponseObserver => {
-    let isTold = false;
-    const hear = eventReader(maxEvent, ({ event, data }) => {
+  /** Reads the usage from the last event of a stream. If that event is missing, the usage is estimated. */
+  readonly listen = (_: string, { report, usageOf, estimate }: UsageCallbacks): ResponseObserver => {
+    let isReported = false;
+    const onChunk = createSseReader(maxEventLength, ({ event, data }) => {
       if (event === 'response.failed') {
-        const { code = null, message = '' } = parseAs(failedSchema, data)?.response.error ?? {};
-        this.refusal = { status: passing.get(code ?? '') ?? 400, code, message, retryAfterS: null, resetsAtS: null };
-        // The API has given up, and bills only what it reports.
-        isTold = true;
+        const { code = null, message = '' } = parseJsonAs(failedSchema, data)?.response.error ?? {};
+        this.lastError = {
+          status: transientErrorStatuses.get(code ?? '') ?? 400,
+          code,
+          message,
+          retryAfterSeconds: null,
+          resetsAtSeconds: null,
+        };
+        // The API bills a failed response only for the usage that it reports, so do not estimate.
+        isReported = true;
       } else if (event !== undefined && event !== 'response.completed' && event !== 'response.incomplete') return;
-      const { model = '', usage } = parseAs(completedSchema, data)?.response ?? {};
+      const { model = '', usage } = parseJsonAs(completedSchema, data)?.response ?? {};
       if (usage === undefined) return;
-      if (event !== 'response.failed') this.refusal = null;
-      isTold = true;
+      if (event !== 'response.failed') this.lastError = null;
+      isReported = true;
       const { cached_tokens: cache_read_input_tokens, cache_write_tokens: cache_creation_input_tokens } =
         usage.input_tokens_details;
       const input_tokens = Math.max(0, usage.input_tokens - cache_read_input_tokens - cache_creation_input_tokens);
-      tell(
+      report(
         usageOf(model, {
           input_tokens,
           cache_read_input_tokens,
@@ -92,6 +104,6 @@ export class ResponsesApi implements Dialect {
         }),
       );
     });
-    return { hear, end: (mostOutput) => (isTold ? undefined : tell(estimate(mostOutput))) };
+    return { onChunk, end: (maxOutputTokens) => (isReported ? undefined : report(estimate(maxOutputTokens))) };
   };
 }

@@ -1,21 +1,20 @@
-/** A value of a configuration in TOML. */
 export type TomlValue = string | boolean | readonly string[] | { readonly [name: string]: TomlValue };
 
-/** A configuration file with one line for each setting. */
-export const tomlText = (settings: Readonly<Record<string, TomlValue>>): string =>
+/** Serializes settings as TOML, with one line per top-level key. */
+export const stringifyToml = (settings: Readonly<Record<string, TomlValue>>): string =>
   Object.entries(settings)
-    .map(([name, value]) => `${name} = ${textOf(value)}\n`)
+    .map(([name, value]) => `${name} = ${stringifyValue(value)}\n`)
     .join('');
 
-function textOf(value: TomlValue): string {
+function stringifyValue(value: TomlValue): string {
   if (typeof value === 'boolean') return String(value);
-  if (typeof value === 'string') return quoted(value);
-  if (isList(value)) return `[${value.map(quoted).join(', ')}]`;
-  const fields = Object.entries(value).map(([name, one]) => `${quoted(name)} = ${textOf(one)}`);
+  if (typeof value === 'string') return quote(value);
+  if (isList(value)) return `[${value.map(quote).join(', ')}]`;
+  const fields = Object.entries(value).map(([name, fieldValue]) => `${quote(name)} = ${stringifyValue(fieldValue)}`);
   return `{ ${fields.join(', ')} }`;
 }
 
 const isList = (value: object): value is readonly string[] => Array.isArray(value);
 
-/** TOML escapes strings like JSON, but knows no half characters and allows no plain DEL. */
-const quoted = (text: string): string => JSON.stringify(text.toWellFormed()).replaceAll('\u007f', '\\u007f');
+/** TOML escapes strings like JSON, but allows neither lone surrogates nor an unescaped DEL. */
+const quote = (text: string): string => JSON.stringify(text.toWellFormed()).replaceAll('\u007f', '\\u007f');

@@ -1,48 +1,53 @@
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { z } from 'zod';
-import { parseAs } from '../../../base/parse-json.ts';
-import { type ApiUsage, apiUsageSchema, modelSchema, updated } from './api-usage.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import { type ApiUsage, apiUsageSchema, mergeApiUsage, modelSchema } from './api-usage.ts';
 import type { Usage } from './usage.ts';
 
-/** Reads an answer of the API while it is passed on to the agent. Never throws, whatever the content. */
+/** Observes an API response while the proxy forwards it to the agent. Never throws, whatever the content. */
 export interface ResponseObserver {
-  hear(chunk: Buffer): void;
+  onChunk(chunk: Buffer): void;
   /**
-   * The answer is over. `mostOutput` is the most tokens that can have been written, in case the answer did not report a
-   * number.
+   * Called when the response has ended. `maxOutputTokens` is the upper bound to use if the response reported no usage.
    */
-  end(mostOutput: number): void;
+  end(maxOutputTokens: number): void;
 }
 
-/** In characters. Events that report usage are far shorter. */
-const maxEvent = 1024 * 1024;
-/** In bytes, for an answer that is not streamed. */
-const maxBody = 16 * 1024 * 1024;
+/** Events that report usage are far shorter than this. */
+const maxEventLength = 1024 * 1024;
+/** Maximum size of a non-streamed response that is parsed. */
+const maxBodyBytes = 16 * 1024 * 1024;
 
 const messageSchema = z.object({ model: modelSchema, usage: apiUsageSchema });
 type Message = z.infer<typeof messageSchema>;
 const startSchema = z.object({ message: messageSchema });
 const deltaSchema = z.object({ usage: apiUsageSchema });
 
-export interface Telling {
-  readonly tell: (used: Usage) => void;
-  /** The usage that an answer of this model has reported. */
-  readonly usageOf: (model: string, told: ApiUsage) => Usage;
-  /** The usage of a call whose answer reports none, for this many output tokens. */
+/** The callbacks with which a `ResponseObserver` prices and reports usage. */
+export interface UsageCallbacks {
+  readonly report: (usage: Usage) => void;
+  /** Prices the usage that a response from this model reported. */
+  readonly usageOf: (model: string, reported: ApiUsage) => Usage;
+  /** Estimates the usage of a call that reported none, given its number of output tokens. */
   readonly estimate: (outputTokens: number) => Usage;
 }
 
-/** Reports a call's usage each time the answer does. At the end, it estimates whatever the answer did not report. */
-export function usageListener(contentType: string, telling: Telling): ResponseObserver {
-  if (contentType.startsWith('text/event-stream')) return streamListener(telling);
-  return contentType.startsWith('application/json') ? bodyListener(telling) : estimatingListener(telling);
+/**
+ * Creates an observer that reports a call's usage whenever the response does. At the end, it estimates any usage that
+ * is missing.
+ */
+export function createUsageObserver(contentType: string, callbacks: UsageCallbacks): ResponseObserver {
+  if (contentType.startsWith('text/event-stream')) return createStreamObserver(callbacks);
+  return contentType.startsWith('application/json')
+    ? createBodyObserver(callbacks)
+    : createEstimatingObserver(callbacks);
 }
 
-/** Calls `onEvent` for each server-sent event in the chunks that it is given. Skips events that are too long. */
-export function eventReader(
+/** Returns a chunk handler that calls `onEvent` for each server-sent event. Skips events that are too long. */
+export function createSseReader(
   maxBufferSize: number,
   onEvent: (event: EventSourceMessage) => void,
-): ResponseObserver['hear'] {
+): ResponseObserver['onChunk'] {
   const decoder = new TextDecoder();
   const parser = createParser({
     maxBufferSize,
@@ -54,56 +59,56 @@ export function eventReader(
   return (chunk) => parser.feed(decoder.decode(chunk, { stream: true }));
 }
 
-function streamListener({ tell, usageOf, estimate }: Telling): ResponseObserver {
+function createStreamObserver({ report, usageOf, estimate }: UsageCallbacks): ResponseObserver {
   let message: Message | null = null;
-  let isTold = false;
-  const begin = (told: Message | undefined): void => {
-    if (told === undefined) return;
-    message = told;
-    tell(usageOf(told.model, told.usage));
+  let isFinalUsageKnown = false;
+  const onMessageStart = (reported: Message | undefined): void => {
+    if (reported === undefined) return;
+    message = reported;
+    report(usageOf(reported.model, reported.usage));
   };
-  const update = (told: ApiUsage | undefined): void => {
-    if (told === undefined || message === null) return;
-    message = { ...message, usage: updated(message.usage, told) };
-    isTold = true;
-    tell(usageOf(message.model, message.usage));
+  const onMessageDelta = (reported: ApiUsage | undefined): void => {
+    if (reported === undefined || message === null) return;
+    message = { ...message, usage: mergeApiUsage(message.usage, reported) };
+    isFinalUsageKnown = true;
+    report(usageOf(message.model, message.usage));
   };
-  const hear = eventReader(maxEvent, ({ event, data }) => {
-    if (event === 'message_start') begin(parseAs(startSchema, data)?.message);
-    else if (event === 'message_delta') update(parseAs(deltaSchema, data)?.usage);
-    // The API has given up and bills only what it has already reported.
-    else if (event === 'error') isTold = true;
+  const onChunk = createSseReader(maxEventLength, ({ event, data }) => {
+    if (event === 'message_start') onMessageStart(parseJsonAs(startSchema, data)?.message);
+    else if (event === 'message_delta') onMessageDelta(parseJsonAs(deltaSchema, data)?.usage);
+    // After an error, the API bills only the usage that it has already reported, so do not estimate.
+    else if (event === 'error') isFinalUsageKnown = true;
   });
-  const end = (mostOutput: number): void => {
-    if (isTold) return;
-    if (message === null) return tell(estimate(mostOutput));
-    const output_tokens = Math.max(message.usage.output_tokens ?? 0, mostOutput);
-    tell(usageOf(message.model, { ...message.usage, output_tokens }));
+  const end = (maxOutputTokens: number): void => {
+    if (isFinalUsageKnown) return;
+    if (message === null) return report(estimate(maxOutputTokens));
+    const output_tokens = Math.max(message.usage.output_tokens ?? 0, maxOutputTokens);
+    report(usageOf(message.model, { ...message.usage, output_tokens }));
   };
-  return { hear, end };
+  return { onChunk, end };
 }
 
-function bodyListener({ tell, usageOf, estimate }: Telling): ResponseObserver {
+function createBodyObserver({ report, usageOf, estimate }: UsageCallbacks): ResponseObserver {
   let chunks: Buffer[] = [];
   let length = 0;
   return {
-    hear: (chunk) => {
+    onChunk: (chunk) => {
       length += chunk.length;
-      if (length <= maxBody) chunks.push(chunk);
+      if (length <= maxBodyBytes) chunks.push(chunk);
       else chunks = [];
     },
-    end: (mostOutput) => {
-      const message = parseAs(messageSchema, Buffer.concat(chunks).toString('utf8'));
-      tell(message === null ? estimate(mostOutput) : usageOf(message.model, message.usage));
+    end: (maxOutputTokens) => {
+      const message = parseJsonAs(messageSchema, Buffer.concat(chunks).toString('utf8'));
+      report(message === null ? estimate(maxOutputTokens) : usageOf(message.model, message.usage));
     },
   };
 }
 
 /**
- * For answers that the gate cannot read. They have another content type, or are compressed although it never asks for
- * that.
+ * Creates an observer for responses that the proxy cannot parse: those with another content type or unrequested
+ * compression.
  */
-const estimatingListener = ({ tell, estimate }: Telling): ResponseObserver => ({
-  hear: () => {},
-  end: (mostOutput) => tell(estimate(mostOutput)),
+const createEstimatingObserver = ({ report, estimate }: UsageCallbacks): ResponseObserver => ({
+  onChunk: () => {},
+  end: (maxOutputTokens) => report(estimate(maxOutputTokens)),
 });

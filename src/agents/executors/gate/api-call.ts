@@ -2,179 +2,185 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type EnvHttpProxyAgent, request as send } from 'undici';
-import type { ResponseObserver, Telling } from './answer-usage.ts';
-import type { Estimate } from './estimate.ts';
-import { answerHeaders, gateHeader } from './gate-headers.ts';
+import type { ResponseObserver, UsageCallbacks } from './answer-usage.ts';
+import type { CallEstimate } from './estimate.ts';
+import { proxyMarkerHeader, stripHopByHopHeaders } from './gate-headers.ts';
 import type { MeteredCall } from './meter.ts';
 
-export interface GateAnswer {
+export interface UpstreamResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The beginning of the body, if it is an error. */
+  /** The start of the body for an error response, otherwise empty. */
   readonly text: string;
 }
 
-/** Called with each answer of the API before the agent gets it. */
-export type GateWatch = (answer: GateAnswer) => void;
+/** Called with each API response before the agent receives it. */
+export type UpstreamWatcher = (response: UpstreamResponse) => void;
 
-/** In characters. */
-const maxText = 64 * 1024;
-const usualSilenceMs = 60_000;
-const notInHeaders = /[^\t\x20-\x7e\x80-\xff]/;
+const maxErrorTextLength = 64 * 1024;
+const defaultIdleTimeoutMs = 60_000;
+const invalidHeaderChars = /[^\t\x20-\x7e\x80-\xff]/;
 
 export interface ApiCall {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
   readonly dispatcher: EnvHttpProxyAgent;
-  readonly watch?: GateWatch | undefined;
+  readonly watch?: UpstreamWatcher | undefined;
   /** Null for a free call. */
-  readonly cost: { readonly metered: MeteredCall; readonly estimate: Estimate } | null;
-  /** After the caller has gone, the call is aborted if the API sends nothing for this long, in milliseconds. */
+  readonly cost: { readonly metered: MeteredCall; readonly estimate: CallEstimate } | null;
+  /** After the client has disconnected, the call is aborted if the API sends nothing for this long. */
   readonly silenceMs?: number | undefined;
-  /** Aborted when the gate stops waiting for calls under way. */
+  /** Aborted when the proxy stops waiting for in-flight calls. */
   readonly signal: AbortSignal;
-  /** Reads the usage from an answer of the model. */
-  readonly listen: (contentType: string, telling: Telling) => ResponseObserver;
+  /** Creates the observer that reads the usage from a successful response. */
+  readonly createObserver: (contentType: string, callbacks: UsageCallbacks) => ResponseObserver;
 }
 
 /**
- * Makes the call and passes on its answer. If the caller goes away, the gate still reads the answer to its end, because
- * the answer reports the call's cost. If the call is aborted before that, its cost is estimated.
+ * Makes the upstream call and streams the response to the client. If the client disconnects, the proxy still reads the
+ * response to its end, because it reports the call's cost. The cost of an aborted call is estimated.
  */
-export async function makeCall(request: IncomingMessage, response: ServerResponse, call: ApiCall): Promise<void> {
+export async function forwardCall(request: IncomingMessage, response: ServerResponse, call: ApiCall): Promise<void> {
   const { url, headers, body, dispatcher, cost } = call;
-  const begunAt = performance.now();
-  const written = (): number => cost?.estimate.writtenIn(performance.now() - begunAt) ?? 0;
-  const caller = callerAt(request.socket, call.silenceMs ?? usualSilenceMs);
-  const signal = AbortSignal.any([call.signal, caller.silent]);
+  const startedAt = performance.now();
+  const estimateOutputTokens = (): number => cost?.estimate.maxTokensAfter(performance.now() - startedAt) ?? 0;
+  const client = watchClient(request.socket, call.silenceMs ?? defaultIdleTimeoutMs);
+  const signal = AbortSignal.any([call.signal, client.idleTimedOut]);
   try {
-    const answered = await send(url, { method: 'POST', headers, body, dispatcher, signal }).catch(
+    const result = await send(url, { method: 'POST', headers, body, dispatcher, signal }).catch(
       (error: unknown) => error,
     );
-    if (answered instanceof Error) {
-      if (signal.aborted) cost?.metered.tell(cost.estimate.usage(written()));
-      const [status, type, message] = whyUnanswered(answered, call);
+    if (result instanceof Error) {
+      if (signal.aborted) cost?.metered.report(cost.estimate.usage(estimateOutputTokens()));
+      const [status, type, message] = describeRequestError(result, call);
       call.watch?.({ status, headers: {}, text: JSON.stringify({ error: { type, message } }) });
-      return refuse(response, status, type, message);
+      return sendProxyError(response, status, type, message);
     }
-    const { statusCode, headers: given, body: answer } = answered as Awaited<ReturnType<typeof send>>;
-    const listener = listenerFor(statusCode, given, call);
-    response.writeHead(statusCode, answerHeaders(given));
+    const { statusCode, headers: upstreamHeaders, body: upstreamBody } = result as Awaited<ReturnType<typeof send>>;
+    const observer = observeResponse(statusCode, upstreamHeaders, call);
+    response.writeHead(statusCode, stripHopByHopHeaders(upstreamHeaders));
     response.flushHeaders();
-    let isWhole = false;
+    let isComplete = false;
     try {
-      await handOver(answer, response, listener, caller);
-      isWhole = true;
+      await pipeResponse(upstreamBody, response, observer, client);
+      isComplete = true;
     } finally {
-      listener?.end(isWhole ? (cost?.estimate.most.outputTokens ?? 0) : written());
+      observer?.end(isComplete ? (cost?.estimate.worstCase.outputTokens ?? 0) : estimateOutputTokens());
     }
     response.end();
   } finally {
-    caller.forget();
+    client.dispose();
     cost?.metered.end();
   }
 }
 
-function whyUnanswered(
+function describeRequestError(
   error: Error,
   { url, headers }: ApiCall,
 ): readonly [status: number, type: string, message: string] {
-  // The agent's own headers are sound, so it is a key that was pasted with a line end, or shortened with `…`.
-  if (Object.values(headers).some((value) => notInHeaders.test(value)))
+  // The agent's headers are valid, so the key must be malformed: pasted with a line break, or abbreviated with `…`.
+  if (Object.values(headers).some((value) => invalidHeaderChars.test(value)))
     return [401, 'authentication_error', 'the key contains characters that no key has'];
   const { code } = error as { code?: unknown };
-  // An agent can make the API hang up, but cannot keep the peer from calling it.
-  const status = typeof code === 'string' && noConnection.has(code) ? 502 : 500;
-  return [status, 'api_error', `${new URL(url).host} cannot be reached: ${causeOf(error)}`];
+  // Only a connection failure counts as an outage (502). An agent can make the API hang up, but cannot prevent a
+  // connection.
+  const status = typeof code === 'string' && connectionErrorCodes.has(code) ? 502 : 500;
+  return [status, 'api_error', `${new URL(url).host} cannot be reached: ${causeMessageOf(error)}`];
 }
 
-const noConnection: ReadonlySet<string> = new Set([
+const connectionErrorCodes: ReadonlySet<string> = new Set([
   ...['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'ENETUNREACH', 'EHOSTUNREACH', 'ENETDOWN'],
   ...['ETIMEDOUT', 'UND_ERR_CONNECT_TIMEOUT'],
 ]);
 
 /**
- * Passes on each chunk as it arrives, but counts its usage first. A call is therefore counted before the agent knows
- * that it is over.
+ * Forwards each chunk as it arrives, after counting its usage. A call is therefore metered before the agent sees it
+ * end.
  */
-async function handOver(
-  answer: AsyncIterable<Buffer>,
+async function pipeResponse(
+  upstreamBody: AsyncIterable<Buffer>,
   response: ServerResponse,
-  listener: ResponseObserver | null,
-  caller: Caller,
+  observer: ResponseObserver | null,
+  client: ClientWatch,
 ) {
-  // If the answer breaks off, this loop throws and the agent's answer breaks off too.
-  for await (const chunk of answer) {
-    caller.heard();
-    listener?.hear(chunk);
-    if (caller.gone.aborted || response.write(chunk)) continue;
-    await once(response, 'drain', { signal: caller.gone }).catch(() => {});
+  // If the upstream response breaks off, this loop throws, and the response to the agent breaks off too.
+  for await (const chunk of upstreamBody) {
+    client.resetIdleTimer();
+    observer?.onChunk(chunk);
+    if (client.disconnected.aborted || response.write(chunk)) continue;
+    await once(response, 'drain', { signal: client.disconnected }).catch(() => {});
   }
 }
 
-interface Caller {
-  readonly gone: AbortSignal;
-  /** Aborted when the caller has gone and the API has since sent nothing for too long. */
-  readonly silent: AbortSignal;
-  heard(): void;
-  forget(): void;
+interface ClientWatch {
+  readonly disconnected: AbortSignal;
+  /** Aborted when the client has disconnected and the API has since been idle for too long. */
+  readonly idleTimedOut: AbortSignal;
+  resetIdleTimer(): void;
+  dispose(): void;
 }
 
 /**
- * Watches the connection itself: a response queued behind another one does not report that the connection has closed.
+ * Detects a client disconnect. Watches the socket, because a response that is queued behind another one emits no
+ * `close` event.
  */
-function callerAt(socket: Socket, silenceMs: number): Caller {
-  const [gone, silent] = [new AbortController(), new AbortController()];
-  let silence: NodeJS.Timeout | undefined;
-  const leave = (): void => {
-    gone.abort();
-    silence = setTimeout(() => silent.abort(), silenceMs);
+function watchClient(socket: Socket, idleTimeoutMs: number): ClientWatch {
+  const [disconnected, idleTimedOut] = [new AbortController(), new AbortController()];
+  let idleTimer: NodeJS.Timeout | undefined;
+  const onDisconnect = (): void => {
+    disconnected.abort();
+    idleTimer = setTimeout(() => idleTimedOut.abort(), idleTimeoutMs);
   };
-  if (socket.destroyed) leave();
-  else socket.once('close', leave);
-  const forget = (): void => {
-    socket.off('close', leave);
-    clearTimeout(silence);
+  if (socket.destroyed) onDisconnect();
+  else socket.once('close', onDisconnect);
+  const dispose = (): void => {
+    socket.off('close', onDisconnect);
+    clearTimeout(idleTimer);
   };
-  return { gone: gone.signal, silent: silent.signal, heard: () => void silence?.refresh(), forget };
+  return {
+    disconnected: disconnected.signal,
+    idleTimedOut: idleTimedOut.signal,
+    resetIdleTimer: () => void idleTimer?.refresh(),
+    dispose,
+  };
 }
 
-function listenerFor(
+function observeResponse(
   status: number,
-  headers: GateAnswer['headers'],
-  { watch = () => {}, cost, listen }: ApiCall,
+  headers: UpstreamResponse['headers'],
+  { watch = () => {}, cost, createObserver }: ApiCall,
 ): ResponseObserver | null {
   watch({ status, headers, text: '' });
-  if (status >= 400) return textListener((text) => watch({ status, headers, text }));
+  if (status >= 400) return createTextObserver((text) => watch({ status, headers, text }));
   if (cost === null || status < 200 || status > 299) return null;
   const { 'content-type': type, 'content-encoding': encoding = 'identity' } = headers;
-  return listen(encoding === 'identity' ? String(type) : 'compressed', {
-    tell: cost.metered.tell,
+  return createObserver(encoding === 'identity' ? String(type) : 'compressed', {
+    report: cost.metered.report,
     usageOf: cost.estimate.usageOf,
     estimate: cost.estimate.usage,
   });
 }
 
-function textListener(tell: (text: string) => void): ResponseObserver {
+function createTextObserver(onText: (text: string) => void): ResponseObserver {
   let text = '';
   return {
-    hear: (chunk) => {
-      if (text.length < maxText) text += chunk.toString('utf8');
-      tell(text);
+    onChunk: (chunk) => {
+      if (text.length < maxErrorTextLength) text += chunk.toString('utf8');
+      onText(text);
     },
     end: () => {},
   };
 }
 
-/** Answers with an error of the gate itself. */
-export function refuse(response: ServerResponse, status: number, type: string, message: string): void {
-  response.writeHead(status, { 'content-type': 'application/json', [gateHeader]: 'refused' });
+/** Sends an error response that originates in the proxy itself. */
+export function sendProxyError(response: ServerResponse, status: number, type: string, message: string): void {
+  response.writeHead(status, { 'content-type': 'application/json', [proxyMarkerHeader]: 'refused' });
   response.end(JSON.stringify({ type: 'error', error: { type, message } }));
 }
 
-/** `fetch failed` alone is not helpful, but its cause is. */
-const causeOf = (error: Error): string => {
+/** Returns the message of the underlying cause, because `fetch failed` alone is not helpful. */
+const causeMessageOf = (error: Error): string => {
   const deepest = error instanceof AggregateError ? error.errors[0] : (error.cause ?? error);
   return deepest instanceof Error ? deepest.message || String((deepest as { code?: unknown }).code) : String(deepest);
 };

@@ -1,15 +1,15 @@
 import { z } from 'zod';
-import { tokenCount } from '../figures.ts';
-import { type PriceList, type Surcharges, searchUsd } from './prices.ts';
-import { larger, noUsage, plus, type Usage } from './usage.ts';
+import { tokenCountSchema } from '../figures.ts';
+import { type PriceList, type Surcharges, webSearchUsd } from './prices.ts';
+import { addUsage, maxUsage, noUsage, type Usage } from './usage.ts';
 
-const count = tokenCount.nullish();
+const optionalCount = tokenCountSchema.nullish();
 const tokensSchema = z.object({
-  input_tokens: count,
-  output_tokens: count,
-  cache_creation_input_tokens: count,
-  cache_read_input_tokens: count,
-  cache_creation: z.object({ ephemeral_1h_input_tokens: count }).nullish(),
+  input_tokens: optionalCount,
+  output_tokens: optionalCount,
+  cache_creation_input_tokens: optionalCount,
+  cache_read_input_tokens: optionalCount,
+  cache_creation: z.object({ ephemeral_1h_input_tokens: optionalCount }).nullish(),
 });
 type ApiTokens = z.infer<typeof tokensSchema>;
 
@@ -17,7 +17,7 @@ export const modelSchema = z.string().max(200);
 
 /** `usage`, as the Messages API reports it for one call. */
 export const apiUsageSchema = tokensSchema.extend({
-  server_tool_use: z.object({ web_search_requests: count }).nullish(),
+  server_tool_use: z.object({ web_search_requests: optionalCount }).nullish(),
   speed: z.string().nullish(),
   inference_geo: z.string().nullish(),
   iterations: z
@@ -27,36 +27,41 @@ export const apiUsageSchema = tokensSchema.extend({
 });
 export type ApiUsage = z.infer<typeof apiUsageSchema>;
 
-/** The end of a stream reports totals. Values that its beginning has already reported may be missing or 0. */
-export const updated = (before: ApiUsage, now: ApiUsage): ApiUsage => ({
-  ...before,
-  ...Object.fromEntries(Object.entries(now).filter(([, value]) => value != null && value !== 0)),
+/**
+ * Merges the totals from the end of a stream into the usage from its start. The end may omit or zero values that the
+ * start already reported.
+ */
+export const mergeApiUsage = (previous: ApiUsage, latest: ApiUsage): ApiUsage => ({
+  ...previous,
+  ...Object.fromEntries(Object.entries(latest).filter(([, value]) => value != null && value !== 0)),
 });
 
 /**
- * The usage of one call of this model. The iterations include what the totals leave out: compaction of the conversation
- * by the API, and advice from another model.
+ * Prices the reported usage of one call. `iterations` includes what the totals omit: server-side compaction of the
+ * conversation, and advice from another model.
  */
-export function usageOf(prices: PriceList, model: string, told: ApiUsage): Usage {
-  const surcharges = { isFast: told.speed === 'fast', isInUs: told.inference_geo === 'us' };
-  const parts = (told.iterations ?? []).map((one) => usageOfTokens(prices, one.model ?? model, one, surcharges));
-  const used = larger(usageOfTokens(prices, model, told, surcharges), parts.reduce(plus, noUsage));
-  const searches = told.server_tool_use?.web_search_requests ?? 0;
-  return { ...used, costUsd: used.costUsd + searches * searchUsd };
+export function priceApiUsage(prices: PriceList, model: string, reported: ApiUsage): Usage {
+  const surcharges = { isFast: reported.speed === 'fast', isInUs: reported.inference_geo === 'us' };
+  const iterationUsages = (reported.iterations ?? []).map((iteration) =>
+    priceTokens(prices, iteration.model ?? model, iteration, surcharges),
+  );
+  const usage = maxUsage(priceTokens(prices, model, reported, surcharges), iterationUsages.reduce(addUsage, noUsage));
+  const searches = reported.server_tool_use?.web_search_requests ?? 0;
+  return { ...usage, costUsd: usage.costUsd + searches * webSearchUsd };
 }
 
-function usageOfTokens(prices: PriceList, model: string, tokens: ApiTokens, surcharges: Surcharges): Usage {
+function priceTokens(prices: PriceList, model: string, tokens: ApiTokens, surcharges: Surcharges): Usage {
   const input = tokens.input_tokens ?? 0;
   const output = tokens.output_tokens ?? 0;
   const cacheRead = tokens.cache_read_input_tokens ?? 0;
-  const written = tokens.cache_creation_input_tokens ?? 0;
-  const cacheWriteLong = Math.min(tokens.cache_creation?.ephemeral_1h_input_tokens ?? 0, written);
-  const cacheWrite = written - cacheWriteLong;
+  const cacheWriteTotal = tokens.cache_creation_input_tokens ?? 0;
+  const cacheWriteLong = Math.min(tokens.cache_creation?.ephemeral_1h_input_tokens ?? 0, cacheWriteTotal);
+  const cacheWrite = cacheWriteTotal - cacheWriteLong;
   const costUsd = prices.costOf(model, { input, output, cacheWrite, cacheWriteLong, cacheRead }, surcharges);
   return {
-    inputTokens: input + written + cacheRead,
+    inputTokens: input + cacheWriteTotal + cacheRead,
     outputTokens: output,
     costUsd,
-    guessedUsd: prices.knows(model) ? 0 : costUsd,
+    guessedUsd: prices.hasPrice(model) ? 0 : costUsd,
   };
 }

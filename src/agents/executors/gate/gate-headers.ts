@@ -4,26 +4,26 @@ import type { IncomingHttpHeaders } from 'node:http';
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /**
- * The headers for the API, with the real login in place of the pass. Of the agent's own, it gets only those that
- * `passedOn` names: others, such as `origin`, could make it reject a valid login.
+ * Builds the upstream request headers, with the real login in place of the session token. Forwards only the agent's
+ * headers that match `allowedHeaders`: others, such as `origin`, could make the API reject a valid login.
  */
-export function requestHeaders(
-  given: IncomingHttpHeaders,
-  passedOn: RegExp,
-  login: Readonly<Record<string, string>>,
+export function upstreamRequestHeaders(
+  headers: IncomingHttpHeaders,
+  allowedHeaders: RegExp,
+  authHeaders: Readonly<Record<string, string>>,
 ): Record<string, string> {
-  const kept = Object.entries(given).flatMap(([name, value]) =>
-    value !== undefined && passedOn.test(name) ? [[name, String(value)]] : [],
+  const forwarded = Object.entries(headers).flatMap(([name, value]) =>
+    value !== undefined && allowedHeaders.test(name) ? [[name, String(value)]] : [],
   );
-  // The gate reads the API's answers, so they must not be compressed.
-  return { ...Object.fromEntries(kept), 'accept-encoding': 'identity', ...login };
+  // The proxy parses the responses, so they must not be compressed.
+  return { ...Object.fromEntries(forwarded), 'accept-encoding': 'identity', ...authHeaders };
 }
 
-/** Marks an answer of the gate itself. */
-export const gateHeader = 'x-issue-mesh-gate';
+/** Marks a response that originates in the proxy itself. */
+export const proxyMarkerHeader = 'x-issue-mesh-gate';
 
 /** Headers that apply only to a single connection. */
-const hopByHop = new Set([
+const hopByHopHeaders = new Set([
   'connection',
   'keep-alive',
   'proxy-authenticate',
@@ -33,28 +33,32 @@ const hopByHop = new Set([
   'upgrade',
 ]);
 
-export const answerHeaders = (given: Headers): Record<string, string | string[]> =>
+export const stripHopByHopHeaders = (headers: Headers): Record<string, string | string[]> =>
   Object.fromEntries(
-    Object.entries(given).flatMap(([name, value]) =>
-      value === undefined || hopByHop.has(name) ? [] : [[name, value]],
+    Object.entries(headers).flatMap(([name, value]) =>
+      value === undefined || hopByHopHeaders.has(name) ? [] : [[name, value]],
     ),
   );
 
-/** Programs send the pass in either of two headers. */
-export const hasPass = (headers: IncomingHttpHeaders, pass: string): boolean =>
-  isSame(headers.authorization, `Bearer ${pass}`) || isSame(headers['x-api-key'], pass);
+/** Clients send the session token in either of two headers. */
+export const hasSessionToken = (headers: IncomingHttpHeaders, sessionToken: string): boolean =>
+  isTimingSafeEqual(headers.authorization, `Bearer ${sessionToken}`) ||
+  isTimingSafeEqual(headers['x-api-key'], sessionToken);
 
-function isSame(given: string | string[] | undefined, expected: string): boolean {
-  const [one, other] = [Buffer.from(String(given)), Buffer.from(expected)];
-  return one.length === other.length && timingSafeEqual(one, other);
+function isTimingSafeEqual(actual: string | string[] | undefined, expected: string): boolean {
+  const [actualBytes, expectedBytes] = [Buffer.from(String(actual)), Buffer.from(expected)];
+  return actualBytes.length === expectedBytes.length && timingSafeEqual(actualBytes, expectedBytes);
 }
 
-/** The headers that Anthropic's own programs add to each call: `Name: value` in each line, and the workspace. */
+/**
+ * Returns the extra headers that Anthropic's own clients add to each call: the `Name: value` lines of
+ * ANTHROPIC_CUSTOM_HEADERS, and the workspace id.
+ */
 export function customHeaders(env: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
   const { ANTHROPIC_CUSTOM_HEADERS: lines = '', ANTHROPIC_WORKSPACE_ID: workspace } = env;
-  const named = [...lines.matchAll(/^ *([\w-]+) *:(.*)$/gm)].map(([, name = '', value = '']) => [
+  const entries = [...lines.matchAll(/^ *([\w-]+) *:(.*)$/gm)].map(([, name = '', value = '']) => [
     name.toLowerCase(),
     value.trim(),
   ]);
-  return { ...(workspace && { 'anthropic-workspace-id': workspace }), ...Object.fromEntries(named) };
+  return { ...(workspace && { 'anthropic-workspace-id': workspace }), ...Object.fromEntries(entries) };
 }

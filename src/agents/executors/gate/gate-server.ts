@@ -5,30 +5,28 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EnvHttpProxyAgent } from 'undici';
 
-export interface KeyGate {
-  /** Replaces the API's URL. */
+export interface ApiProxy {
+  /** The URL that the agent uses in place of the API's. */
   readonly url: string;
-  /** Replaces the key. It is worthless once the gate is closed. */
+  /** The session token that the agent uses in place of the API key. It is useless once the proxy is closed. */
   readonly pass: string;
-  /**
-   * Lets no more calls through. Resolves when all calls are counted, which takes up to a second if some are under way.
-   */
+  /** Stops accepting calls. Resolves when all calls are metered, which takes up to a second if some are in flight. */
   close(): Promise<void>;
 }
 
-/** What decides about each call. */
-export interface GateRules {
+/** Authorizes and handles each request to the proxy. */
+export interface ProxyHandler {
   readonly pass: string;
-  readonly calls: CallsUnderWay;
-  answer(request: IncomingMessage, response: ServerResponse): Promise<void>;
+  readonly calls: InFlightCalls;
+  handle(request: IncomingMessage, response: ServerResponse): Promise<void>;
 }
 
-export const newPass = (): string => randomBytes(32).toString('hex');
+export const createSessionToken = (): string => randomBytes(32).toString('hex');
 
-/** Serves the gate on 127.0.0.1, for the agent of one attempt. */
-export async function serveGate(rules: GateRules): Promise<KeyGate> {
+/** Starts the proxy server on 127.0.0.1, for the agent of one attempt. */
+export async function serveProxy(handler: ProxyHandler): Promise<ApiProxy> {
   const server = createServer((request, response) => {
-    rules.answer(request, response).catch(() => response.destroy());
+    handler.handle(request, response).catch(() => response.destroy());
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
@@ -36,44 +34,44 @@ export async function serveGate(rules: GateRules): Promise<KeyGate> {
     const closed = once(server, 'close');
     server.close();
     server.closeAllConnections();
-    await Promise.all([closed, rules.calls.close()]);
+    await Promise.all([closed, handler.calls.close()]);
   };
-  return { url: `http://127.0.0.1:${port}`, pass: rules.pass, close };
+  return { url: `http://127.0.0.1:${port}`, pass: handler.pass, close };
 }
 
-/** Far more than an agent and its subagents make at once. */
-const mostAtOnce = 20;
-/** In bytes, for the bodies of all calls under way. The API accepts half of this in a single request. */
-const maxBytes = 64 * 1024 * 1024;
+/** Far more than an agent and its subagents make concurrently. */
+const maxConcurrentCalls = 20;
+/** Maximum total size of all in-flight request bodies. The API accepts half of this in a single request. */
+const maxBufferedBytes = 64 * 1024 * 1024;
 
-/** The calls that a gate has let through to the API. */
-export class CallsUnderWay {
-  // Uses the peer's own proxy, if there is one. An answer may take as long as the run.
+/** Tracks the calls that the proxy is forwarding to the API, and limits their number and size. */
+export class InFlightCalls {
+  // Uses the peer's outbound HTTP proxy, if any. No timeouts: a response may take as long as the run.
   readonly dispatcher = new EnvHttpProxyAgent({ bodyTimeout: 0, headersTimeout: 0 });
-  readonly #closeMs: number;
-  #bytes = 0;
+  readonly #closeTimeoutMs: number;
+  #bufferedBytes = 0;
   readonly #calls = new Set<Promise<void>>();
-  readonly #end = new AbortController();
+  readonly #abortController = new AbortController();
 
-  /** `closeMs` is how long to wait for calls under way when the run is over. */
-  constructor(closeMs = 1_000) {
-    this.#closeMs = closeMs;
+  /** `closeTimeoutMs` is how long `close` waits for in-flight calls. */
+  constructor(closeTimeoutMs = 1_000) {
+    this.#closeTimeoutMs = closeTimeoutMs;
   }
 
   get isFull(): boolean {
-    return this.#calls.size >= mostAtOnce;
+    return this.#calls.size >= maxConcurrentCalls;
   }
 
-  /** Aborted when nobody waits for the calls any longer. */
+  /** Aborted when `close` stops waiting for the calls. */
   get signal(): AbortSignal {
-    return this.#end.signal;
+    return this.#abortController.signal;
   }
 
   /**
-   * `call` gets the whole body of the request, because the possible cost of a call must be known before it is made.
-   * Rejects if the bodies under way are too large together.
+   * Buffers the request body and passes it to `call`, because a call's possible cost must be known before it is made.
+   * Rejects if the in-flight bodies together are too large.
    */
-  async follow(request: IncomingMessage, call: (body: Buffer) => Promise<void>): Promise<void> {
+  async track(request: IncomingMessage, call: (body: Buffer) => Promise<void>): Promise<void> {
     const done = this.#withBody(request, call);
     this.#calls.add(done);
     await done.finally(() => this.#calls.delete(done));
@@ -85,25 +83,25 @@ export class CallsUnderWay {
     try {
       for await (const chunk of request as AsyncIterable<Buffer>) {
         bytes += chunk.length;
-        this.#bytes += chunk.length;
+        this.#bufferedBytes += chunk.length;
         chunks.push(chunk);
-        if (this.#bytes > maxBytes) throw new Error('the requests are too large together');
+        if (this.#bufferedBytes > maxBufferedBytes) throw new Error('the requests are too large together');
       }
-      // Without the chunks, the body is in memory only once.
+      // Empty `chunks`, so that the body is held in memory only once.
       await call(Buffer.concat(chunks.splice(0)));
     } finally {
-      this.#bytes -= bytes;
+      this.#bufferedBytes -= bytes;
     }
   }
 
   async close(): Promise<void> {
-    const heard = new AbortController();
+    const cancelDelay = new AbortController();
     await Promise.race([
       Promise.allSettled(this.#calls),
-      delay(this.#closeMs, undefined, { signal: heard.signal }).catch(() => {}),
+      delay(this.#closeTimeoutMs, undefined, { signal: cancelDelay.signal }).catch(() => {}),
     ]);
-    heard.abort();
-    this.#end.abort();
+    cancelDelay.abort();
+    this.#abortController.abort();
     await Promise.allSettled(this.#calls);
     await this.dispatcher.destroy();
   }

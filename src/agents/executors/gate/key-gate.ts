@@ -1,106 +1,112 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { usageListener } from './answer-usage.ts';
-import { type ApiCall, type GateWatch, makeCall, refuse } from './api-call.ts';
-import { estimateOf } from './estimate.ts';
-import { hasPass, requestHeaders } from './gate-headers.ts';
-import { CallsUnderWay, type GateRules, type KeyGate, newPass, serveGate } from './gate-server.ts';
+import { createUsageObserver } from './answer-usage.ts';
+import { type ApiCall, forwardCall, sendProxyError, type UpstreamWatcher } from './api-call.ts';
+import { estimateCall } from './estimate.ts';
+import { hasSessionToken, upstreamRequestHeaders } from './gate-headers.ts';
+import { type ApiProxy, createSessionToken, InFlightCalls, type ProxyHandler, serveProxy } from './gate-server.ts';
 import type { Meter } from './meter.ts';
 import { PriceList } from './prices.ts';
 
-/** A login that is billed by use. */
-export interface Key {
-  /** `auth-token`: it goes into the Authorization header, as for a gateway. `helper`: into that and `x-api-key`. */
+/** A login that is billed by usage. */
+export interface BilledLogin {
+  /**
+   * Selects the header: `x-api-key` for `api-key`, Authorization for `auth-token` (as gateways expect), and both for
+   * `helper`.
+   */
   readonly type: 'api-key' | 'auth-token' | 'helper';
-  /** A function gives a key that expires. */
+  /** The key, or a function that returns the current value of an expiring key. */
   readonly key: string | (() => Promise<string>);
-  /** What else the person's server wants with each call. */
+  /** Extra headers that the user's server requires on each call. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** What differs between the APIs of models. */
-export interface Dialect {
-  /** The only paths that the gate lets through. A call is free if the first group matches. */
-  readonly openPaths: RegExp;
-  /** The request headers that the API gets. An agent could use others to put its peer out of service. */
-  readonly passedOn: RegExp;
-  readonly listen: ApiCall['listen'];
+/** The provider-specific details of a model API. */
+export interface ApiDialect {
+  /** The only paths that the proxy forwards. A call is free if the first capture group matches. */
+  readonly allowedPaths: RegExp;
+  /** The request headers that the proxy forwards. With other headers, an agent could put its peer out of service. */
+  readonly allowedHeaders: RegExp;
+  /** Creates the observer that reads the usage from a response. */
+  readonly listen: ApiCall['createObserver'];
 }
 
-const messagesApi: Dialect = {
-  openPaths: /^\/v1\/messages(\/count_tokens)?(?:\?beta=true)?$/,
-  passedOn:
+const messagesApi: ApiDialect = {
+  allowedPaths: /^\/v1\/messages(\/count_tokens)?(?:\?beta=true)?$/,
+  allowedHeaders:
     /^(?:accept|content-type|user-agent|x-app|x-client-request-id|anthropic-(?:version|beta|dangerous-direct-browser-access)|x-(?:stainless|anthropic|claude-code|cc)-.*)$/,
-  listen: usageListener,
+  listen: createUsageObserver,
 };
 
-export interface GateParts {
-  readonly login: Key;
+export interface ApiProxyOptions {
+  readonly login: BilledLogin;
   readonly baseUrl: string;
   readonly meter: Meter;
-  /** Default: Anthropic's Messages API. */
-  readonly dialect?: Dialect;
-  /** Default: the published ones. */
+  /** Defaults to Anthropic's Messages API. */
+  readonly dialect?: ApiDialect;
+  /** Defaults to the published prices. */
   readonly prices?: PriceList;
-  readonly watch?: GateWatch;
-  /** Why this API would not understand a request; null if it would. */
+  readonly watch?: UpstreamWatcher;
+  /** Returns an error message if this API cannot handle the request, and null otherwise. */
   readonly objectionTo?: (body: Buffer) => string | null;
-  /** After the caller has gone, a call is aborted if the API sends nothing for this long, in milliseconds. */
+  /** After the client has disconnected, a call is aborted if the API sends nothing for this long. */
   readonly silenceMs?: number;
-  /** How long to wait for calls under way when the run is over, in milliseconds. */
+  /** How long to wait for in-flight calls when the run is over. */
   readonly closeMs?: number;
 }
 
 /**
- * Keeps the API key inside the peer. An agent has a shell and can read the memory of its own program. It therefore
- * calls this gate on 127.0.0.1 with a temporary pass. The gate calls the API with the real key and counts the cost. It
- * closes with the attempt, and also if the peer ends for any reason, so nobody can spend money afterwards.
+ * Starts a proxy that keeps the API key inside the peer. An agent has a shell and can read the memory of its own
+ * process. It therefore calls this proxy on 127.0.0.1 with a temporary session token. The proxy calls the API with the
+ * real key and meters the cost. It closes when the attempt or the peer ends, so no leftover process can spend money.
  */
-export const openKeyGate = (parts: GateParts): Promise<KeyGate> => serveGate(new Rules(parts));
+export const startApiProxy = (options: ApiProxyOptions): Promise<ApiProxy> => serveProxy(new MeteringHandler(options));
 
-class Rules implements GateRules {
-  readonly pass = newPass();
-  readonly calls: CallsUnderWay;
-  readonly #parts: GateParts;
+class MeteringHandler implements ProxyHandler {
+  readonly pass = createSessionToken();
+  readonly calls: InFlightCalls;
+  readonly #options: ApiProxyOptions;
   readonly #prices: PriceList;
-  readonly #dialect: Dialect;
+  readonly #dialect: ApiDialect;
 
-  constructor(parts: GateParts) {
-    this.#parts = parts;
-    this.#dialect = parts.dialect ?? messagesApi;
-    this.calls = new CallsUnderWay(parts.closeMs);
-    this.#prices = parts.prices ?? new PriceList();
+  constructor(options: ApiProxyOptions) {
+    this.#options = options;
+    this.#dialect = options.dialect ?? messagesApi;
+    this.calls = new InFlightCalls(options.closeMs);
+    this.#prices = options.prices ?? new PriceList();
   }
 
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (!hasPass(request.headers, this.pass)) return refuse(response, 401, 'authentication_error', 'not the pass');
-    const [path, free] = (request.method === 'POST' && this.#dialect.openPaths.exec(request.url ?? '')) || [];
-    if (path === undefined) return refuse(response, 404, 'not_found_error', 'only calls of the model are available');
-    if (this.calls.isFull) return refuse(response, 429, 'rate_limit_error', 'too many calls at once');
-    const isFree = free !== undefined;
-    await this.calls.follow(request, (body) => this.#letThrough(request, response, { body, path, isFree }));
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (!hasSessionToken(request.headers, this.pass))
+      return sendProxyError(response, 401, 'authentication_error', 'not the pass');
+    const [path, freeSuffix] = (request.method === 'POST' && this.#dialect.allowedPaths.exec(request.url ?? '')) || [];
+    if (path === undefined)
+      return sendProxyError(response, 404, 'not_found_error', 'only calls of the model are available');
+    if (this.calls.isFull) return sendProxyError(response, 429, 'rate_limit_error', 'too many calls at once');
+    const isFree = freeSuffix !== undefined;
+    await this.calls.track(request, (body) => this.#forward(request, response, { body, path, isFree }));
   }
 
-  async #letThrough(
+  async #forward(
     request: IncomingMessage,
     response: ServerResponse,
     { body, path, isFree }: ApiRequest,
   ): Promise<void> {
-    const { login, baseUrl, meter, watch, silenceMs, objectionTo } = this.#parts;
-    const objection = objectionTo?.(body) ?? null;
-    if (objection !== null) return refuse(response, 400, 'invalid_request_error', objection);
-    const ofLogin = await headersOf(login);
-    const estimate = estimateOf(body, this.#prices);
-    const metered = isFree ? null : await meter.begin(estimate.most.costUsd);
-    // The agent may have gone while the call waited for its turn, and the gate may have closed.
-    const isOver = request.socket.destroyed;
-    const spent = isFree || isOver ? null : meter.refuse();
-    if (isOver || spent !== null) metered?.end();
-    if (isOver) return void response.destroy();
-    if (spent !== null) return refuse(response, 400, 'invalid_request_error', spent);
-    await makeCall(request, response, {
+    const { login, baseUrl, meter, watch, silenceMs, objectionTo } = this.#options;
+    const problem = objectionTo?.(body) ?? null;
+    if (problem !== null) return sendProxyError(response, 400, 'invalid_request_error', problem);
+    const authHeaders = await buildAuthHeaders(login);
+    const estimate = estimateCall(body, this.#prices);
+    const metered = isFree ? null : await meter.startCall(estimate.worstCase.costUsd);
+    // While the call waited for budget, the agent may have disconnected or the proxy may have closed.
+    const isDisconnected = request.socket.destroyed;
+    const limitReason = isFree || isDisconnected ? null : meter.checkLimits();
+    if (isDisconnected || limitReason !== null) metered?.end();
+    if (isDisconnected) return void response.destroy();
+    if (limitReason !== null) return sendProxyError(response, 400, 'invalid_request_error', limitReason);
+    await forwardCall(request, response, {
       url: `${baseUrl.replace(/\/+$/, '')}${path}`,
-      headers: requestHeaders(request.headers, this.#dialect.passedOn, ofLogin),
-      listen: this.#dialect.listen,
+      headers: upstreamRequestHeaders(request.headers, this.#dialect.allowedHeaders, authHeaders),
+      createObserver: this.#dialect.listen,
       body,
       dispatcher: this.calls.dispatcher,
       watch,
@@ -111,7 +117,7 @@ class Rules implements GateRules {
   }
 }
 
-async function headersOf({ type, key, headers }: Key): Promise<Readonly<Record<string, string>>> {
+async function buildAuthHeaders({ type, key, headers }: BilledLogin): Promise<Readonly<Record<string, string>>> {
   const secret = typeof key === 'string' ? key : await key();
   return {
     ...(type !== 'auth-token' && { 'x-api-key': secret }),
@@ -122,7 +128,7 @@ async function headersOf({ type, key, headers }: Key): Promise<Readonly<Record<s
 
 interface ApiRequest {
   readonly body: Buffer;
-  /** With its query. */
+  /** Includes the query string. */
   readonly path: string;
   readonly isFree: boolean;
 }

@@ -1,41 +1,41 @@
-import { usdText } from '../../../protocol/values/money.ts';
+import { formatUsd } from '../../../protocol/values/money.ts';
 import type { ExecutorEvent, ExecutorOutcome } from '../executor.ts';
-import { Turns } from './turns.ts';
-import { larger, minus, noUsage, plus, type Usage } from './usage.ts';
+import { BudgetQueue } from './turns.ts';
+import { addUsage, maxUsage, noUsage, subtractUsage, type Usage } from './usage.ts';
 
 type Failed = Extract<ExecutorOutcome, { type: 'failed' }>;
 
-/** Claude Code's account can change a guessed cost by up to this factor, because an agent could forge it. */
-const mostOff = 10;
+/** An agent could forge Claude Code's cost report, so that report may change a guessed cost by at most this factor. */
+const maxCorrectionFactor = 10;
 
 export interface MeteredCall {
   /** Reports the call's total usage so far. May be called repeatedly. */
-  tell(used: Usage): void;
-  /** The call is over and costs no more than was reported. */
+  report(usage: Usage): void;
+  /** Marks the call as finished. Its cost is the last reported one. */
   end(): void;
 }
 
 /**
- * Counts what one run uses of the model, from the calls that pass through its gate. The agent's own figures are
- * ignored: an agent has a shell and knows the gate's pass, so its figures may be incomplete or invented. The one exception
- * is the price of a model that the peer does not know.
+ * Meters the model usage of one run from the calls that pass through its API proxy. The agent's own numbers are
+ * ignored: an agent has a shell and knows the session token, so they may be incomplete or forged. The only exception is
+ * the price of a model that the peer does not know.
  */
 export class Meter {
   readonly #limitUsd: number | null;
   readonly #onEvent: (event: ExecutorEvent) => void;
-  readonly #turns = new Turns(() => (this.#limitUsd === null ? Infinity : this.#limitUsd - this.#used.costUsd));
-  #used = noUsage;
-  #refusal: string | null = null;
-  /** By which factor guessed costs are wrong, as far as known. */
-  #factor = 1;
+  readonly #queue = new BudgetQueue(() => (this.#limitUsd === null ? Infinity : this.#limitUsd - this.#usage.costUsd));
+  #usage = noUsage;
+  #rejectionReason: string | null = null;
+  /** The correction factor for guessed costs. */
+  #correctionFactor = 1;
   #isSettled: boolean;
   readonly #maxCalls: number;
   #calls = 0;
 
   /**
-   * `limitUsd` is null if nobody is billed. There is then no budget, and no cost is reported. With `settlesLater`, guessed
-   * costs may still turn out to be lower. Reported costs never fall, so only the least that they can be is reported
-   * until `settle` is called. `maxCalls` is for agents that cannot limit their turns themselves.
+   * `limitUsd` is null if the calls are not billed: there is then no budget, and no cost is reported. With
+   * `settlesLater`, guessed costs may still turn out lower. Reported costs must never decrease, so only their lower
+   * bound is reported until `settle` is called. `maxCalls` limits agents that cannot limit their own turns.
    */
   constructor(
     limitUsd: number | null,
@@ -49,50 +49,54 @@ export class Meter {
     this.#isSettled = !settlesLater;
   }
 
-  /** Guessed costs are wrong by this factor; null if nobody knows better. */
-  correct(factor: number | null): void {
-    this.#factor = Math.min(mostOff, Math.max(1 / mostOff, factor ?? 1));
+  /** Sets the correction factor for guessed costs. Null means no correction. */
+  setCorrection(factor: number | null): void {
+    this.#correctionFactor = Math.min(maxCorrectionFactor, Math.max(1 / maxCorrectionFactor, factor ?? 1));
   }
 
-  /** The run is over, and all its calls are counted. */
+  /** Reports the final cost. Call this when the run is over and all its calls are metered. */
   settle(): void {
     this.#isSettled = true;
-    if (this.#used.guessedUsd > 0) this.#tell();
+    if (this.#usage.guessedUsd > 0) this.#emitUsage();
   }
 
-  /** Starts a call that may cost up to `mostUsd`. While little is left of the budget, it first waits for the others. */
-  async begin(mostUsd: number): Promise<MeteredCall> {
+  /**
+   * Starts a call that may cost up to `maxUsd`. If the remaining budget is low, first waits for other calls to finish.
+   */
+  async startCall(maxUsd: number): Promise<MeteredCall> {
     let counted = noUsage;
-    const turn = await this.#turns.take(mostUsd);
-    const tell = (used: Usage): void => {
-      const now = larger(counted, used);
-      this.#used = plus(this.#used, minus(now, counted));
-      counted = now;
-      turn.leave(Math.max(0, mostUsd - now.costUsd));
-      this.#tell();
+    const reservation = await this.#queue.reserve(maxUsd);
+    const report = (usage: Usage): void => {
+      const merged = maxUsage(counted, usage);
+      this.#usage = addUsage(this.#usage, subtractUsage(merged, counted));
+      counted = merged;
+      reservation.update(Math.max(0, maxUsd - merged.costUsd));
+      this.#emitUsage();
     };
-    return { tell, end: turn.end };
+    return { report, end: reservation.end };
   }
 
-  /** Why the next call is not let through; null if it is. */
-  refuse(): string | null {
-    const { costUsd } = this.#used;
+  /** Counts a call. Returns the reason for rejecting it, or null if it is allowed. */
+  checkLimits(): string | null {
+    const { costUsd } = this.#usage;
     this.#calls += 1;
     if (this.#limitUsd !== null && costUsd >= this.#limitUsd)
-      this.#refusal = `the budget of ${usdText(this.#limitUsd)} is spent (${usdText(costUsd)})`;
-    else if (this.#calls > this.#maxCalls) this.#refusal = `the agent was not done after ${this.#maxCalls} turns`;
-    return this.#refusal;
+      this.#rejectionReason = `the budget of ${formatUsd(this.#limitUsd)} is spent (${formatUsd(costUsd)})`;
+    else if (this.#calls > this.#maxCalls)
+      this.#rejectionReason = `the agent was not done after ${this.#maxCalls} turns`;
+    return this.#rejectionReason;
   }
 
-  /** If a call was refused and the run failed, the refusal becomes the reason, whatever the agent reported. */
-  check<Outcome extends { readonly type: string }>(outcome: Outcome): Outcome | Failed {
-    if (outcome.type !== 'failed' || this.#refusal === null) return outcome;
-    return { type: 'failed', reason: this.#refusal };
+  /** If the meter rejected a call and the run failed, replaces the agent's failure reason with the meter's. */
+  adjustOutcome<Outcome extends { readonly type: string }>(outcome: Outcome): Outcome | Failed {
+    if (outcome.type !== 'failed' || this.#rejectionReason === null) return outcome;
+    return { type: 'failed', reason: this.#rejectionReason };
   }
 
-  #tell(): void {
-    const { costUsd, guessedUsd, ...tokens } = this.#used;
-    const toldUsd = costUsd - guessedUsd + guessedUsd * (this.#isSettled ? this.#factor : 1 / mostOff);
-    this.#onEvent({ type: 'usage', ...tokens, costUsd: this.#limitUsd === null ? null : toldUsd });
+  #emitUsage(): void {
+    const { costUsd, guessedUsd, ...tokens } = this.#usage;
+    const reportedUsd =
+      costUsd - guessedUsd + guessedUsd * (this.#isSettled ? this.#correctionFactor : 1 / maxCorrectionFactor);
+    this.#onEvent({ type: 'usage', ...tokens, costUsd: this.#limitUsd === null ? null : reportedUsd });
   }
 }

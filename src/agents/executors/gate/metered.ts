@@ -1,52 +1,60 @@
 import { costLimitOf, type ExecutorContext, type ExecutorEvent, type ExecutorOutcome } from '../executor.ts';
-import { type OwnModel, serverTrouble } from '../own-model.ts';
-import type { KeyGate } from './gate-server.ts';
-import type { GateParts } from './key-gate.ts';
+import { checkServerReachable, type SelfHostedModel } from '../own-model.ts';
+import type { ApiProxy } from './gate-server.ts';
+import type { ApiProxyOptions } from './key-gate.ts';
 import { Meter } from './meter.ts';
-import { Refusals } from './refusals.ts';
+import { RefusalTracker } from './refusals.ts';
 
-/** What an agent's calls go through. */
-export interface Metered {
-  readonly gate: KeyGate;
+/** The API proxy that an agent's calls go through, and its meter. */
+export interface MeteredProxy {
+  readonly proxy: ApiProxy;
   readonly meter: Meter;
 }
 
-interface Billing extends Omit<GateParts, 'meter'> {
+interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
   readonly context: ExecutorContext;
   readonly onEvent: (event: ExecutorEvent) => void;
-  /** The calls cost nothing. */
+  /** True if the calls cost nothing. */
   readonly isPrepaid: boolean;
   /** See `Meter`. */
   readonly settlesLater?: boolean;
   readonly maxCalls?: number;
 }
 
-/** Runs an agent whose calls the peer makes and counts. Every billed call of every agent goes through here. */
-export async function metered(
-  { context, onEvent, isPrepaid, settlesLater, maxCalls, ...parts }: Billing,
-  run: (metered: Metered) => Promise<ExecutorOutcome>,
+/**
+ * Runs an agent behind an API proxy that meters its calls. Every billed call of every agent goes through this function.
+ */
+export async function runMetered(
+  { context, onEvent, isPrepaid, settlesLater, maxCalls, ...proxyOptions }: MeteredRunOptions,
+  run: (meteredProxy: MeteredProxy) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
   const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, settlesLater, maxCalls);
-  const { openKeyGate } = await import('./key-gate.ts');
-  const gate = await openKeyGate({ ...parts, meter });
+  const { startApiProxy } = await import('./key-gate.ts');
+  const proxy = await startApiProxy({ ...proxyOptions, meter });
   try {
-    return meter.check(await run({ gate, meter }));
+    return meter.adjustOutcome(await run({ proxy, meter }));
   } finally {
-    await gate.close();
+    await proxy.close();
     meter.settle();
   }
 }
 
-/** The same on the Messages API. What that has answered decides whether the agent has reached a limit. */
-export async function meteredMessages(
-  { ownModel, ...billing }: Billing & { readonly ownModel: OwnModel | null },
-  run: (metered: Metered & { readonly refusals: Refusals }, context: ExecutorContext) => Promise<ExecutorOutcome>,
+/**
+ * Like `runMetered`, for the Messages API. The responses that the proxy saw decide whether the agent has reached a
+ * limit.
+ */
+export async function runMeteredMessages(
+  { ownModel, ...options }: MeteredRunOptions & { readonly ownModel: SelfHostedModel | null },
+  run: (
+    meteredProxy: MeteredProxy & { readonly refusals: RefusalTracker },
+    context: ExecutorContext,
+  ) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
-  const trouble = await serverTrouble(ownModel);
-  if (trouble !== null) return trouble;
-  const refusals = new Refusals();
-  const context = { ...billing.context, signal: AbortSignal.any([billing.context.signal, refusals.signal]) };
-  return metered({ ...billing, watch: refusals.watch }, async (paid) =>
-    refusals.check(await run({ ...paid, refusals }, context)),
+  const unreachable = await checkServerReachable(ownModel);
+  if (unreachable !== null) return unreachable;
+  const refusals = new RefusalTracker();
+  const context = { ...options.context, signal: AbortSignal.any([options.context.signal, refusals.signal]) };
+  return runMetered({ ...options, watch: refusals.watch }, async (meteredProxy) =>
+    refusals.adjustOutcome(await run({ ...meteredProxy, refusals }, context)),
   );
 }

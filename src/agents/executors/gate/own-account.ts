@@ -1,43 +1,44 @@
 import { z } from 'zod';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { tokenCount } from '../figures.ts';
+import { tokenCountSchema } from '../figures.ts';
 import type { PriceList } from './prices.ts';
 
-/** What Claude Code says at its end that each model has used and cost: `modelUsage`. */
-export const ownAccountSchema = z.record(
+/** The usage and cost per model that Claude Code reports at the end of a run (`modelUsage`). */
+export const cliUsageReportSchema = z.record(
   z.string().max(200),
   z.object({
-    inputTokens: tokenCount,
-    outputTokens: tokenCount,
-    cacheReadInputTokens: tokenCount,
-    cacheCreationInputTokens: tokenCount,
-    cacheCreationEphemeral1hInputTokens: tokenCount.default(0),
+    inputTokens: tokenCountSchema,
+    outputTokens: tokenCountSchema,
+    cacheReadInputTokens: tokenCountSchema,
+    cacheCreationInputTokens: tokenCountSchema,
+    cacheCreationEphemeral1hInputTokens: tokenCountSchema.default(0),
     costUSD: z.number().min(0).max(Limits.sumUsd),
-    /** `unknown` if Claude Code does not know the price either. Older versions do not say. */
+    /** `unknown` if Claude Code does not know the price either. Older versions omit the field. */
     costBasis: z.string().default('unknown'),
   }),
 );
-export type OwnAccount = z.infer<typeof ownAccountSchema>;
+export type CliUsageReport = z.infer<typeof cliUsageReportSchema>;
 
 /**
- * By which factor the guessed prices are wrong, according to Claude Code. Null if it does not know better. Its account may
- * cover more or fewer calls than the gate has seen, so only its prices are used.
+ * Returns the correction factor for guessed prices, according to Claude Code's report. Returns null if Claude Code does
+ * not know those prices either. The report may cover more or fewer calls than the proxy saw, so only its prices are
+ * used, not its totals.
  */
-export function priceFactor(account: OwnAccount, prices: PriceList): number | null {
-  const better = Object.entries(account).filter(
-    ([model, { costBasis }]) => costBasis !== 'unknown' && !prices.knows(model),
+export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList): number | null {
+  const pricedByCli = Object.entries(report).filter(
+    ([model, { costBasis }]) => costBasis !== 'unknown' && !prices.hasPrice(model),
   );
-  const guessedUsd = better.reduce((sum, [model, used]) => {
-    const cacheWriteLong = Math.min(used.cacheCreationEphemeral1hInputTokens, used.cacheCreationInputTokens);
+  const guessedUsd = pricedByCli.reduce((sum, [model, usage]) => {
+    const cacheWriteLong = Math.min(usage.cacheCreationEphemeral1hInputTokens, usage.cacheCreationInputTokens);
     const tokens = {
-      input: used.inputTokens,
-      output: used.outputTokens,
-      cacheWrite: used.cacheCreationInputTokens - cacheWriteLong,
+      input: usage.inputTokens,
+      output: usage.outputTokens,
+      cacheWrite: usage.cacheCreationInputTokens - cacheWriteLong,
       cacheWriteLong,
-      cacheRead: used.cacheReadInputTokens,
+      cacheRead: usage.cacheReadInputTokens,
     };
     return sum + prices.costOf(model, tokens);
   }, 0);
-  const costUsd = better.reduce((sum, [, used]) => sum + used.costUSD, 0);
+  const costUsd = pricedByCli.reduce((sum, [, usage]) => sum + usage.costUSD, 0);
   return guessedUsd > 0 ? costUsd / guessedUsd : null;
 }

@@ -1,6 +1,6 @@
 /** The tokens of one call. */
 export interface TokenUsage {
-  /** Neither written to nor read from the cache. */
+  /** Input tokens that were neither written to nor read from the cache. */
   readonly input: number;
   readonly output: number;
   /** Cached for five minutes. */
@@ -13,14 +13,14 @@ export interface TokenUsage {
 /** In USD per million tokens of each kind. */
 type Price = TokenUsage;
 
-/** A person's own prices by the model's name, in USD per million tokens. */
+/** The user's custom prices by model name, in USD per million tokens. */
 export type ModelPrices = Readonly<
   Record<string, { readonly input: number; readonly output: number; readonly cacheRead?: number | undefined }>
 >;
 
 /**
- * All models follow the same scheme. Relative to plain input, a cache write costs 1.25 times as much, a write for an
- * hour twice as much, and a read a tenth unless given.
+ * Derives the cache prices, which follow one scheme for all models. Relative to plain input, a cache write costs 1.25×,
+ * a one-hour write 2×, and a read 0.1× unless specified.
  */
 const price = (input: number, output: number, cacheRead = input / 10): Price => ({
   input,
@@ -31,10 +31,10 @@ const price = (input: number, output: number, cacheRead = input / 10): Price => 
 });
 
 /**
- * From platform.claude.com/docs/en/about-claude/pricing and the pages of the models, as of December 2026. Claude Code
- * 2.1.356 uses the same prices (`npm run test:claude-code` compares them). The newest model of each kind comes first.
+ * From platform.claude.com/docs/en/about-claude/pricing and the model pages, as of December 2026. Claude Code 2.1.356
+ * uses the same prices (`npm run test:claude-code` compares them). The newest model of each family must come first.
  */
-const known: Readonly<Record<string, Price>> = {
+const publishedPrices: Readonly<Record<string, Price>> = {
   'opus-5-6': price(4, 20, 0.2),
   'opus-5-5': price(4, 20, 0.2),
   'opus-5': price(5, 25),
@@ -80,102 +80,107 @@ const known: Readonly<Record<string, Price>> = {
   'gpt-5.5': price(5, 30),
 };
 
-/** Some models cost more for the whole call if its prompt is long. */
-function forPrompt(name: string, usual: Price, promptTokens: number): Price {
-  if (name === 'haiku-5-5' && promptTokens > 100_000) return times(usual, 5);
-  return name.startsWith('gpt-') && promptTokens > 272_000 ? { ...times(usual, 2), output: usual.output * 1.5 } : usual;
+/** Applies the surcharge of models that cost more for the whole call if the prompt is long. */
+function applyLongPromptSurcharge(name: string, basePrice: Price, promptTokens: number): Price {
+  if (name === 'haiku-5-5' && promptTokens > 100_000) return scalePrice(basePrice, 5);
+  return name.startsWith('gpt-') && promptTokens > 272_000
+    ? { ...scalePrice(basePrice, 2), output: basePrice.output * 1.5 }
+    : basePrice;
 }
 
-/** For models of another kind: a price that is too high is better than a budget that never runs out. */
-const dearest = price(25, 125);
+/** The price for an unknown model family. Overestimating is safer than a budget that never runs out. */
+const fallbackPrice = price(25, 125);
 
 /** The price of a web search by the API, in USD. */
-export const searchUsd = 0.01;
+export const webSearchUsd = 0.01;
 
 /** The factor for tokens that are processed only in the US. */
-const inUs = 1.1;
+const usOnlyFactor = 1.1;
 /** The factor for the regional endpoints of cloud platforms: `eu.anthropic.claude-…`, but not `global.anthropic.claude-…`. */
-const regional = 1.1;
-const regionalName = /(?:^|\/)(?!global\.)[a-z-]+\.anthropic\.claude-/;
+const regionalFactor = 1.1;
+const regionalModelPattern = /(?:^|\/)(?!global\.)[a-z-]+\.anthropic\.claude-/;
 
-/** The factor by which tokens cost more in fast mode. */
-const fast = (name: string | null): number => (name === 'opus-4-6' || name === 'opus-4-7' ? 6 : 2);
+/** Returns the price factor for fast mode. */
+const fastModeFactor = (name: string | null): number => (name === 'opus-4-6' || name === 'opus-4-7' ? 6 : 2);
 
 export interface Surcharges {
   readonly isFast: boolean;
   readonly isInUs: boolean;
 }
 
-/** What models cost. A model that is not known gets a guessed price. */
+/** Looks up the prices of models, and guesses the price of an unknown model. */
 export class PriceList {
-  readonly #own: ModelPrices;
+  readonly #customPrices: ModelPrices;
   readonly #onUnknown: (model: string) => void;
-  readonly #told = new Set<string>();
+  readonly #reportedUnknown = new Set<string>();
 
   /** `onUnknown` is called once for each model whose price is only a guess. */
-  constructor(own: ModelPrices = {}, onUnknown: (model: string) => void = () => {}) {
-    this.#own = own;
+  constructor(customPrices: ModelPrices = {}, onUnknown: (model: string) => void = () => {}) {
+    this.#customPrices = customPrices;
     this.#onUnknown = onUnknown;
   }
 
-  knows(model: string): boolean {
-    return Object.hasOwn(this.#own, model) || Object.hasOwn(known, nameOf(model) ?? '');
+  hasPrice(model: string): boolean {
+    return Object.hasOwn(this.#customPrices, model) || Object.hasOwn(publishedPrices, normalizeModelName(model) ?? '');
   }
 
-  /** What the tokens of one call cost, in USD. */
+  /** Returns the cost of one call in USD. */
   costOf(model: string, usage: TokenUsage, { isFast, isInUs }: Surcharges = { isFast: false, isInUs: false }): number {
-    const found = this.#find(model, usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead);
+    const modelPrice = this.#find(model, usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead);
     const sum =
-      usage.input * found.input +
-      usage.output * found.output +
-      usage.cacheWrite * found.cacheWrite +
-      usage.cacheWriteLong * found.cacheWriteLong +
-      usage.cacheRead * found.cacheRead;
-    return (sum * (isFast ? fast(nameOf(model)) : 1) * (isInUs ? inUs : 1)) / 1_000_000;
+      usage.input * modelPrice.input +
+      usage.output * modelPrice.output +
+      usage.cacheWrite * modelPrice.cacheWrite +
+      usage.cacheWriteLong * modelPrice.cacheWriteLong +
+      usage.cacheRead * modelPrice.cacheRead;
+    return (sum * (isFast ? fastModeFactor(normalizeModelName(model)) : 1) * (isInUs ? usOnlyFactor : 1)) / 1_000_000;
   }
 
   #find(model: string, promptTokens: number): Price {
-    const own = Object.hasOwn(this.#own, model) ? this.#own[model] : undefined;
-    if (own !== undefined) return price(own.input, own.output, own.cacheRead);
-    const name = nameOf(model) ?? '';
-    const found = forPrompt(name, known[name] ?? this.#guess(model), promptTokens);
-    return regionalName.test(model) ? times(found, regional) : found;
+    const custom = Object.hasOwn(this.#customPrices, model) ? this.#customPrices[model] : undefined;
+    if (custom !== undefined) return price(custom.input, custom.output, custom.cacheRead);
+    const name = normalizeModelName(model) ?? '';
+    const modelPrice = applyLongPromptSurcharge(name, publishedPrices[name] ?? this.#guess(model), promptTokens);
+    return regionalModelPattern.test(model) ? scalePrice(modelPrice, regionalFactor) : modelPrice;
   }
 
-  /** A new model costs as much as the dearer of the two newest of its kind. */
+  /** Prices an unknown model like the more expensive of the two newest models in its family. */
   #guess(model: string): Price {
-    if (model !== '' && !this.#told.has(model)) {
-      this.#told.add(model);
+    if (model !== '' && !this.#reportedUnknown.has(model)) {
+      this.#reportedUnknown.add(model);
       this.#onUnknown(model);
     }
-    const kind = kindOf(nameOf(model) ?? '');
-    const ofKind = (wanted: string) =>
-      Object.entries(known).flatMap(([name, one]) => (kindOf(name) === wanted ? [one] : []));
-    const alike = kind.startsWith('gpt') && ofKind(kind).length === 0 ? ofKind('gpt-astra') : ofKind(kind);
-    return alike.slice(0, 2).toSorted((one, other) => other.output - one.output)[0] ?? dearest;
+    const family = familyOf(normalizeModelName(model) ?? '');
+    const pricesInFamily = (targetFamily: string) =>
+      Object.entries(publishedPrices).flatMap(([name, entry]) => (familyOf(name) === targetFamily ? [entry] : []));
+    const familyPrices =
+      family.startsWith('gpt') && pricesInFamily(family).length === 0
+        ? pricesInFamily('gpt-astra')
+        : pricesInFamily(family);
+    return familyPrices.slice(0, 2).toSorted((entry, other) => other.output - entry.output)[0] ?? fallbackPrice;
   }
 }
 
 /** `opus-5-6` → `opus`, `gpt-6.2-sol` → `gpt-sol` */
-const kindOf = (name: string): string => name.replaceAll(/-(?:[\d.]+|preview|unknown)/g, '');
+const familyOf = (name: string): string => name.replaceAll(/-(?:[\d.]+|preview|unknown)/g, '');
 
-const times = ({ input, output, cacheRead }: Price, factor: number): Price =>
+const scalePrice = ({ input, output, cacheRead }: Price, factor: number): Price =>
   price(input * factor, output * factor, cacheRead * factor);
 
 /**
- * The model's kind and version, `opus-5-6`, without what platforms and gateways put around them:
+ * Normalizes a model id to its family and version, such as `opus-5-6`. Strips the affixes of platforms and gateways:
  * `anthropic/claude-opus-5.6`, `eu.anthropic.claude-opus-5-6-v1:0`, `claude-opus-5-6@20261221`, `claude-opus-5-6[1m]`.
- * Early models have the version first: `claude-3-5-haiku-20241022`. OpenAI's keep their name, without a date. Null for
- * other names.
+ * Early models have the version first: `claude-3-5-haiku-20241022`. OpenAI ids only lose their date. Returns null for
+ * other ids.
  */
-function nameOf(model: string): string | null {
+function normalizeModelName(model: string): string | null {
   const [, gpt] = /(?:^|[/.])(gpt-\d.*?)(?:-\d{4}-\d\d-\d\d)?$/.exec(model) ?? [];
   if (gpt !== undefined) return gpt;
-  const [, early, kind, late] =
+  const [, leadingVersion, family, trailingVersion] =
     /claude-(?:(\d(?:[-.]\d)?)-)?(opus|sonnet|haiku|fable|mythos)(?:-(preview|\d{1,2}(?:[-.]\d{1,2}(?!\d))?(?!\d)))?/i.exec(
       model,
     ) ?? [];
-  if (kind === undefined) return null;
-  const version = (late ?? early ?? 'unknown').replace('.', '-').replace(/-0$/, '');
-  return `${kind}-${version}`.toLowerCase();
+  if (family === undefined) return null;
+  const version = (trailingVersion ?? leadingVersion ?? 'unknown').replace('.', '-').replace(/-0$/, '');
+  return `${family}-${version}`.toLowerCase();
 }

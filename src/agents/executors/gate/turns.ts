@@ -1,60 +1,60 @@
-/** A call of the model that has begun. */
-export interface ModelCall {
-  /** The most that the call may still cost, besides what has been counted already, in USD. */
-  leave(mostUsd: number): void;
+/** The budget reserved for one in-flight model call. */
+export interface BudgetReservation {
+  /** Sets the maximum that the call may still cost, beyond what is already metered. */
+  update(maxUsd: number): void;
   end(): void;
 }
 
-interface Waiting {
-  readonly mostUsd: number;
-  readonly begin: (turn: ModelCall) => void;
+interface QueuedCall {
+  readonly maxUsd: number;
+  readonly resolve: (reservation: BudgetReservation) => void;
 }
 
 /**
- * Lets calls begin at the same time only if the budget covers the most that they may cost together. The others wait for
- * their turn. A call always begins if it is the only one, so a budget is exceeded by one call at most.
+ * Lets calls run concurrently only if the budget covers their combined worst-case cost, and queues the others. A call
+ * always starts if no other is in flight, so the budget is exceeded by at most one call.
  */
-export class Turns {
-  readonly #leftUsd: () => number;
-  readonly #underWay = new Set<{ mostUsd: number }>();
-  readonly #waiting: Waiting[] = [];
+export class BudgetQueue {
+  readonly #remainingUsd: () => number;
+  readonly #inFlight = new Set<{ mostUsd: number }>();
+  readonly #waiting: QueuedCall[] = [];
 
-  /** `leftUsd` returns what is left of the budget; infinity if there is none. */
-  constructor(leftUsd: () => number) {
-    this.#leftUsd = leftUsd;
+  /** `remainingUsd` returns the remaining budget, or Infinity if there is no limit. */
+  constructor(remainingUsd: () => number) {
+    this.#remainingUsd = remainingUsd;
   }
 
-  /** Resolves once a call that may cost up to `mostUsd` may begin. */
-  take(mostUsd: number): Promise<ModelCall> {
-    const { promise, resolve } = Promise.withResolvers<ModelCall>();
-    this.#waiting.push({ mostUsd, begin: resolve });
-    this.#next();
+  /** Resolves when a call that may cost up to `maxUsd` can start. */
+  reserve(maxUsd: number): Promise<BudgetReservation> {
+    const { promise, resolve } = Promise.withResolvers<BudgetReservation>();
+    this.#waiting.push({ maxUsd, resolve: resolve });
+    this.#startQueued();
     return promise;
   }
 
-  #next(): void {
-    for (let [first] = this.#waiting; first !== undefined && this.#covers(first.mostUsd); [first] = this.#waiting) {
+  #startQueued(): void {
+    for (let [head] = this.#waiting; head !== undefined && this.#canAfford(head.maxUsd); [head] = this.#waiting) {
       this.#waiting.shift();
-      first.begin(this.#begin(first.mostUsd));
+      head.resolve(this.#createReservation(head.maxUsd));
     }
   }
 
-  #covers(mostUsd: number): boolean {
-    const others = [...this.#underWay].reduce((sum, call) => sum + call.mostUsd, 0);
-    return this.#underWay.size === 0 || others + mostUsd <= this.#leftUsd();
+  #canAfford(maxUsd: number): boolean {
+    const reservedUsd = [...this.#inFlight].reduce((sum, call) => sum + call.mostUsd, 0);
+    return this.#inFlight.size === 0 || reservedUsd + maxUsd <= this.#remainingUsd();
   }
 
-  #begin(mostUsd: number): ModelCall {
-    const call = { mostUsd };
-    this.#underWay.add(call);
+  #createReservation(maxUsd: number): BudgetReservation {
+    const call = { mostUsd: maxUsd };
+    this.#inFlight.add(call);
     return {
-      leave: (leftUsd) => {
-        call.mostUsd = leftUsd;
-        this.#next();
+      update: (remainingUsd) => {
+        call.mostUsd = remainingUsd;
+        this.#startQueued();
       },
       end: () => {
-        this.#underWay.delete(call);
-        this.#next();
+        this.#inFlight.delete(call);
+        this.#startQueued();
       },
     };
   }

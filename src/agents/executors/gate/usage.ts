@@ -3,18 +3,18 @@ export interface Usage {
   readonly inputTokens: number;
   readonly outputTokens: number;
   readonly costUsd: number;
-  /** The part of the cost that rests on a guessed price. */
+  /** The part of the cost that is based on a guessed price. */
   readonly guessedUsd: number;
 }
 
 export const noUsage: Usage = { inputTokens: 0, outputTokens: 0, costUsd: 0, guessedUsd: 0 };
 
-export const plus = (a: Usage, b: Usage): Usage => combined(a, b, (one, other) => one + other);
-export const minus = (a: Usage, b: Usage): Usage => combined(a, b, (one, other) => one - other);
-/** Combines two reports of the same usage by taking the larger of each figure. */
-export const larger = (a: Usage, b: Usage): Usage => combined(a, b, Math.max);
+export const addUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, (x, y) => x + y);
+export const subtractUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, (x, y) => x - y);
+/** Merges two reports of the same usage by taking the maximum of each field. */
+export const maxUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, Math.max);
 
-const combined = (a: Usage, b: Usage, combine: (one: number, other: number) => number): Usage => ({
+const combineUsage = (a: Usage, b: Usage, combine: (x: number, y: number) => number): Usage => ({
   inputTokens: combine(a.inputTokens, b.inputTokens),
   outputTokens: combine(a.outputTokens, b.outputTokens),
   costUsd: combine(a.costUsd, b.costUsd),

@@ -1,77 +1,78 @@
-import { byText } from '../../../protocol/values/ids.ts';
-import { type KnownSpecialty, labelWords, Specialties, WordWeights, words } from './words.ts';
+import { compareStrings } from '../../../protocol/values/ids.ts';
+import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './words.ts';
 
-/** In characters. The beginning of an issue says what it is about. */
-const readLength = 12_000;
-/** A word in the title says what the issue is about. In the text it may only be mentioned. */
+/** Only the start of an issue is scanned, because it states the topic. */
+const maxScannedLength = 12_000;
+/** A keyword in the title indicates the topic. In the body, it may be only a passing mention. */
 const titleWeight = 3;
-/** An everyday word cannot reach this alone, even if it also occurs in the title. */
-const leastScore = 5;
-/** The best specialty needs this many times the score of the second. Otherwise the text is about both. */
-const leastLead = 1.5;
-const longestPhrase = 4;
-const wordsInReason = 5;
+/** A keyword of weight 1 cannot reach this score alone, even if it also occurs in the title. */
+const minScore = 5;
+/** The best specialty must score this many times higher than the runner-up. Otherwise the text is about both. */
+const minLeadRatio = 1.5;
+const maxPhraseWords = 4;
+const maxKeywordsInReason = 5;
 
-interface Entry {
+interface Keyword {
   readonly specialty: KnownSpecialty;
   readonly word: string;
   readonly weight: number;
 }
 
-export interface Guess {
+export interface SpecialtyGuess {
   /** Null if no specialty clearly leads. */
   readonly specialty: KnownSpecialty | null;
   readonly reason: string;
 }
 
-/** Guesses from its words what an issue is about. Null if it has none of the listed words. */
-export function specialtyByWords(title: string, text: string): Guess | null {
-  const found = [
-    ...entriesIn(title).map((entry) => ({ ...entry, weight: titleWeight * entry.weight })),
-    ...entriesIn(written(text.slice(0, readLength))),
+/** Guesses an issue's specialty from keywords. Returns null if the issue contains no keyword. */
+export function guessSpecialty(title: string, text: string): SpecialtyGuess | null {
+  const matches = [
+    ...findKeywords(title).map((entry) => ({ ...entry, weight: titleWeight * entry.weight })),
+    ...findKeywords(extractProse(text.slice(0, maxScannedLength))),
   ];
-  const ranked = Specialties.map((specialty) => {
-    const own = found.filter((entry) => entry.specialty === specialty);
-    return { specialty, own, score: own.reduce((sum, { weight }) => sum + weight, 0) };
-  })
+  const ranked = keywordSpecialties
+    .map((specialty) => {
+      const hits = matches.filter((entry) => entry.specialty === specialty);
+      return { specialty, own: hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
+    })
     .filter(({ score }) => score > 0)
-    .sort((a, b) => b.score - a.score || byText(a.specialty, b.specialty));
-  const [first, second] = ranked;
-  if (first === undefined) return null;
-  if (first.score >= leastScore && first.score >= leastLead * (second?.score ?? 0)) {
-    const strongest = first.own.toSorted((a, b) => b.weight - a.weight || byText(a.word, b.word));
-    const named = [...new Set(strongest.map(({ word }) => word))].slice(0, wordsInReason);
-    return { specialty: first.specialty, reason: `title and text: ${named.join(', ')}` };
+    .sort((a, b) => b.score - a.score || compareStrings(a.specialty, b.specialty));
+  const [best, runnerUp] = ranked;
+  if (best === undefined) return null;
+  if (best.score >= minScore && best.score >= minLeadRatio * (runnerUp?.score ?? 0)) {
+    const strongest = best.own.toSorted((a, b) => b.weight - a.weight || compareStrings(a.word, b.word));
+    const topKeywords = [...new Set(strongest.map(({ word }) => word))].slice(0, maxKeywordsInReason);
+    return { specialty: best.specialty, reason: `title and text: ${topKeywords.join(', ')}` };
   }
   const hints = ranked.map(({ specialty }) => specialty).join(', ');
   return { specialty: null, reason: `title and text hint at ${hints}, but not clearly` };
 }
 
-/** Without code, logs, comments and links, which name any program that was running. */
-const written = (text: string): string =>
+/** Strips code blocks, HTML comments, quotes and links. Pasted logs mention tools that are unrelated to the topic. */
+const extractProse = (text: string): string =>
   text
     .replaceAll(/(```|~~~)[\s\S]*?(?:\1|$)/g, ' ')
     .replaceAll(/<!--[\s\S]*?(?:-->|$)/g, ' ')
     .replaceAll(/^>.*$/gm, ' ')
     .replaceAll(/\bhttps?:\S+/g, ' ');
 
-/** The listed words and phrases that occur in the text, each once. A phrase counts instead of its words. */
-function entriesIn(text: string): readonly Entry[] {
-  const found = new Set<Entry>();
-  const stems = stemsIn(text);
-  for (let at = 0; at < stems.length; ) {
-    let length = longestPhrase;
-    while (length > 1 && !table.has(stems.slice(at, at + length).join(' '))) length -= 1;
-    const entry = table.get(stems.slice(at, at + length).join(' '));
-    if (entry !== undefined) found.add(entry);
-    at += length;
+/** Returns the distinct keywords in the text. A matching phrase takes precedence over its single words. */
+function findKeywords(text: string): readonly Keyword[] {
+  const matches = new Set<Keyword>();
+  const stems = toStems(text);
+  for (let index = 0; index < stems.length; ) {
+    let length = maxPhraseWords;
+    while (length > 1 && !keywordTable.has(stems.slice(index, index + length).join(' '))) length -= 1;
+    const entry = keywordTable.get(stems.slice(index, index + length).join(' '));
+    if (entry !== undefined) matches.add(entry);
+    index += length;
   }
-  return [...found];
+  return [...matches];
 }
 
-const stemsIn = (text: string): readonly string[] => (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).map(stemOf);
+const toStems = (text: string): readonly string[] => (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).map(stemOf);
 
-/** Returns the same form for singular and plural, and for "click", "clicked" and "clicking". It need not be a real word. */
+/** A crude stemmer: maps singular and plural, or "click", "clicked" and "clicking", to the same string. */
 function stemOf(word: string): string {
   if (word.length <= 3) return word;
   return word
@@ -81,25 +82,30 @@ function stemOf(word: string): string {
     .replace(/(?<=\w{4})(?:ed|ing)$/, '');
 }
 
-const listed = (list: string): readonly string[] => list.split(',').map((one) => one.trim().replaceAll(/\s+/g, ' '));
-const phraseOf = (word: string): string => stemsIn(word).join(' ');
+const splitList = (list: string): readonly string[] =>
+  list.split(',').map((item) => item.trim().replaceAll(/\s+/g, ' '));
+const toStemmedPhrase = (word: string): string => toStems(word).join(' ');
 
-const table: ReadonlyMap<string, Entry> = new Map(
-  Specialties.flatMap((specialty) =>
-    WordWeights.flatMap((weight) =>
-      listed(words[specialty][weight]).map((word) => [phraseOf(word), { specialty, word, weight }] as const),
+const keywordTable: ReadonlyMap<string, Keyword> = new Map(
+  keywordSpecialties.flatMap((specialty) =>
+    keywordWeights.flatMap((weight) =>
+      splitList(keywords[specialty][weight]).map(
+        (word) => [toStemmedPhrase(word), { specialty, word, weight }] as const,
+      ),
     ),
   ),
 );
 const labelTable: ReadonlyMap<string, KnownSpecialty> = new Map(
-  Specialties.flatMap((specialty) => listed(labelWords[specialty]).map((word) => [phraseOf(word), specialty] as const)),
+  keywordSpecialties.flatMap((specialty) =>
+    splitList(labelKeywords[specialty]).map((word) => [toStemmedPhrase(word), specialty] as const),
+  ),
 );
 
-/** The specialty that a label consisting of these words asks for. */
+/** Returns the specialty that a label's text indicates, or null. */
 export function specialtyOfLabel(label: string): KnownSpecialty | null {
-  // `tested` says what has been done.
+  // A label in the past tense, such as `tested`, describes a status and not a topic.
   if (/\w{4}ed$/.test(label)) return null;
-  const phrase = phraseOf(label);
-  const entry = table.get(phrase);
+  const phrase = toStemmedPhrase(label);
+  const entry = keywordTable.get(phrase);
   return labelTable.get(phrase) ?? (entry !== undefined && entry.weight >= 2 ? entry.specialty : null);
 }

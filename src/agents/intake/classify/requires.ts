@@ -1,37 +1,37 @@
 import type { Draft } from '../../../protocol/record.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { specialtyByWords } from './by-words.ts';
+import { guessSpecialty } from './by-words.ts';
 import { specialtiesOfLabels } from './labels.ts';
 
-type Requires = Draft['requires'];
+type Requirements = Draft['requires'];
 
-/** The parts of an issue that show what it needs. */
-export interface Described {
+/** The parts of an issue that are used to classify it. */
+export interface IssueContent {
   readonly title: string;
   readonly text: string;
   readonly labels: readonly string[];
 }
 
 /**
- * The specialty that a task seems to need, by its labels, else by its words. It improves a peer's score but is not a
- * condition.
+ * Infers the specialties that a task needs from its labels, or else from keywords. They raise a peer's bid score, but
+ * are not mandatory.
  */
-export function requiresOf({ title, text, labels }: Described): Requires {
-  const named = specialtiesOfLabels(labels);
-  if (named !== null) return wish(named.specialties, named.reason);
-  const guess = specialtyByWords(title, text);
-  if (guess === null) return wish([], 'no label or keyword names a specialty');
-  return wish(guess.specialty === null ? [] : [guess.specialty], guess.reason);
+export function inferRequirements({ title, text, labels }: IssueContent): Requirements {
+  const fromLabels = specialtiesOfLabels(labels);
+  if (fromLabels !== null) return softRequirements(fromLabels.specialties, fromLabels.reason);
+  const guess = guessSpecialty(title, text);
+  if (guess === null) return softRequirements([], 'no label or keyword names a specialty');
+  return softRequirements(guess.specialty === null ? [] : [guess.specialty], guess.reason);
 }
 
-const wish = (specialties: readonly string[], reason: string): Requires => ({
+const softRequirements = (specialties: readonly string[], reason: string): Requirements => ({
   specialties: [...specialties],
   explicit: false,
   reason: reason.slice(0, Limits.line),
 });
 
-/** Specialties that a person named. They are a condition. */
-export const requiresByName = (specialties: readonly string[]): Requires => ({
+/** Creates mandatory requirements from specialties that the user named. */
+export const explicitRequirements = (specialties: readonly string[]): Requirements => ({
   specialties: [...specialties],
   explicit: true,
   reason: 'asked for by name',

@@ -1,17 +1,17 @@
-/** The specialties that have a list of words. `general` has none, because it is used when no other fits. */
-export const Specialties = ['backend', 'devops', 'frontend', 'testing'] as const;
-export type KnownSpecialty = (typeof Specialties)[number];
+/** The specialties that have keywords. `general` has none, because it is the fallback. */
+export const keywordSpecialties = ['backend', 'devops', 'frontend', 'testing'] as const;
+export type KnownSpecialty = (typeof keywordSpecialties)[number];
 
-/** How strongly a word suggests its specialty: 3 is almost enough on its own, 1 only adds to other words. */
-export const WordWeights = [3, 2, 1] as const;
-type WordWeight = (typeof WordWeights)[number];
+/** How strongly a keyword suggests its specialty: 3 is almost enough on its own, and 1 only supports other keywords. */
+export const keywordWeights = [3, 2, 1] as const;
+type KeywordWeight = (typeof keywordWeights)[number];
 
 /**
- * The words that show what an issue is about. They are in the singular. Case, plurals and hyphens do not matter. A
- * phrase is counted instead of the words in it. A word with an everyday meaning (page, worker, colour) weighs 1. A word
- * that two specialties use equally (table, row, field) is in no list.
+ * The keywords of each specialty by weight, in the singular. Case, plurals and hyphens are ignored. A phrase takes
+ * precedence over its single words. A word with an everyday meaning (page, worker, colour) has weight 1. A word that
+ * two specialties use equally (table, row, field) is omitted.
  */
-export const words: Readonly<Record<KnownSpecialty, Readonly<Record<WordWeight, string>>>> = {
+export const keywords: Readonly<Record<KnownSpecialty, Readonly<Record<KeywordWeight, string>>>> = {
   backend: {
     3: `backend, back end, server side, endpoint, rest api, http api, web api, api endpoint, api route, api server,
       api request, api response, openapi, swagger, graphql, grpc, protobuf, resolver, crud, sql, postgres, postgresql,
@@ -95,10 +95,10 @@ export const words: Readonly<Record<KnownSpecialty, Readonly<Record<WordWeight, 
 };
 
 /**
- * Words that name a specialty in a label, but would be weaker in a sentence. The words that weigh 2 or 3 also work as
+ * Keywords that identify a specialty in a label, but are too weak in a sentence. Keywords of weight 2 or 3 also work as
  * labels.
  */
-export const labelWords: Readonly<Record<KnownSpecialty, string>> = {
+export const labelKeywords: Readonly<Record<KnownSpecialty, string>> = {
   backend: 'api, service',
   devops: 'build, cd, container, ops, operation, packaging, release',
   frontend: 'design, html, web, website',

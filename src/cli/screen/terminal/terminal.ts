@@ -1,41 +1,47 @@
 import { emitKeypressEvents, type Interface, type Key } from 'node:readline';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { widthOf } from '../../../base/width.ts';
-import { encode, inAscii, type Line, plainText } from './text.ts';
+import { encodeLine, type Line, plainText, toAsciiLine } from './text.ts';
 
-/** The other screen, so that the shell's lines come back; no cursor; a line that is too long does not go on below. */
-const begin = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J';
-/** Cleared first: a terminal without another screen, such as the Linux console, goes on with the shell on this one. */
-const end = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
-/** Between these, a terminal that knows them shows nothing half-drawn. The others ignore them. */
-const [hold, release] = ['\x1b[?2026h', '\x1b[?2026l'];
+/**
+ * Switches to the alternate screen (which preserves the shell's output), hides the cursor, disables line wrap and
+ * clears the screen.
+ */
+const enterScreen = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J';
+/** Reverses `enterScreen`. Clears the screen first, because the Linux console has no alternate screen to discard. */
+const leaveScreen = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
+/**
+ * Synchronized output: the terminal draws everything between these sequences at once. Terminals without support ignore
+ * them.
+ */
+const [beginSync, endSync] = ['\x1b[?2026h', '\x1b[?2026l'];
 
-/** How long an escape character may be the first of a longer key, as over a slow connection. Node's own is 500. */
-const escapeMs = 50;
+/** How long to wait for the rest of an escape sequence, which a slow connection can delay. Node's default is 500 ms. */
+const escapeTimeoutMs = 50;
 
 export interface TerminalCapabilities {
   readonly hasColour: boolean;
   readonly hasUnicode: boolean;
 }
 
-/** By the variables of the locale, in their order. Without any, a terminal of today takes UTF-8. */
-export function abilitiesOf({ NO_COLOR, LC_ALL, LC_CTYPE, LANG }: NodeJS.Dict<string>): TerminalCapabilities {
+/** Detects colour and Unicode support from `NO_COLOR` and the locale variables. Assumes UTF-8 if no locale is set. */
+export function detectCapabilities({ NO_COLOR, LC_ALL, LC_CTYPE, LANG }: NodeJS.Dict<string>): TerminalCapabilities {
   const locale = LC_ALL || LC_CTYPE || LANG || 'UTF-8';
   return { hasColour: !NO_COLOR, hasUnicode: /utf-?8/i.test(locale) };
 }
 
-/** The terminal that this process has been started in: the only place that writes to it while the screen is shown. */
+/** Wraps this process's TTY. While the full-screen UI is open, no other code writes to the terminal. */
 export class Terminal {
   readonly #input: ReadStream;
   readonly #output: WriteStream;
-  readonly #abilities: TerminalCapabilities;
+  readonly #capabilities: TerminalCapabilities;
   #isOpen = false;
-  /** What the terminal shows. */
-  #shown: readonly string[] = [];
+  /** The encoded lines currently on screen. */
+  #paintedLines: readonly string[] = [];
 
-  constructor(input: ReadStream, output: WriteStream, abilities: TerminalCapabilities) {
-    [this.#input, this.#output, this.#abilities] = [input, output, abilities];
-    emitKeypressEvents(input, { escapeCodeTimeout: escapeMs } as unknown as Interface);
+  constructor(input: ReadStream, output: WriteStream, capabilities: TerminalCapabilities) {
+    [this.#input, this.#output, this.#capabilities] = [input, output, capabilities];
+    emitKeypressEvents(input, { escapeCodeTimeout: escapeTimeoutMs } as unknown as Interface);
   }
 
   get isOpen(): boolean {
@@ -46,20 +52,23 @@ export class Terminal {
     return { columns: this.#output.columns || 80, rows: this.#output.rows || 24 };
   }
 
-  /** Takes the terminal over, also again: a shell may have changed its modes while this process was stopped. */
+  /**
+   * Enters raw mode and the alternate screen. Safe to call again: the shell may reset the modes while this process is
+   * suspended.
+   */
   open(): void {
     this.#input.setRawMode(false);
     this.#input.setRawMode(true);
     this.#input.resume();
-    this.#output.write(begin);
-    [this.#isOpen, this.#shown] = [true, []];
+    this.#output.write(enterScreen);
+    [this.#isOpen, this.#paintedLines] = [true, []];
   }
 
-  /** Leaves the terminal as it was. */
+  /** Restores the terminal's original state. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#output.write(end);
+    this.#output.write(leaveScreen);
     this.#input.setRawMode(false);
     this.#input.pause();
   }
@@ -68,21 +77,23 @@ export class Terminal {
   paint(lines: readonly Line[]): void {
     if (!this.#isOpen) return;
     const { columns } = this.size;
-    const { hasColour, hasUnicode } = this.#abilities;
-    const texts = lines.map((given) => {
-      const line = hasUnicode ? given : inAscii(given);
+    const { hasColour, hasUnicode } = this.#capabilities;
+    const encodedLines = lines.map((original) => {
+      const line = hasUnicode ? original : toAsciiLine(original);
       const isFull = widthOf(plainText(line)) >= columns;
-      return encode(line, hasColour) + (isFull ? '' : '\x1b[K');
+      return encodeLine(line, hasColour) + (isFull ? '' : '\x1b[K');
     });
-    const changes = texts.flatMap((text, row) => (text === this.#shown[row] ? [] : [`\x1b[${row + 1};1H${text}`]));
-    this.#shown = texts;
-    if (changes.length > 0) this.#output.write(hold + changes.join('') + release);
+    const changes = encodedLines.flatMap((text, row) =>
+      text === this.#paintedLines[row] ? [] : [`\x1b[${row + 1};1H${text}`],
+    );
+    this.#paintedLines = encodedLines;
+    if (changes.length > 0) this.#output.write(beginSync + changes.join('') + endSync);
   }
 
-  /** Forgets what is shown: the next lines are all written. */
+  /** Clears the screen, so the next `paint` redraws every line. */
   clear(): void {
     if (this.#isOpen) this.#output.write('\x1b[2J');
-    this.#shown = [];
+    this.#paintedLines = [];
   }
 
   onKey(listener: (key: string) => void): void {
@@ -92,9 +103,12 @@ export class Terminal {
   }
 }
 
-const names: Readonly<Record<string, string>> = { return: 'enter', space: ' ' };
+const keyAliases: Readonly<Record<string, string>> = { return: 'enter', space: ' ' };
 
-/** `up`, `enter`, `ctrl-c`, or the character itself. Nothing here is for Alt: that is Escape and a key right after it. */
+/**
+ * Maps a keypress to key names: `up`, `enter`, `ctrl-c`, or the character itself. Alt+key is reported as Escape
+ * followed by the key.
+ */
 export function keyNames(text: string | undefined, key: Key): readonly string[] {
   const name = keyName(text, key);
   if (name === null) return [];
@@ -104,7 +118,7 @@ export function keyNames(text: string | undefined, key: Key): readonly string[] 
 function keyName(text: string | undefined, { name, sequence, ctrl, shift }: Key): string | null {
   if (ctrl === true) return name === undefined ? null : `ctrl-${name}`;
   if (name === 'tab' && shift === true) return 'backtab';
-  if (name !== undefined && name.length > 1) return names[name] ?? name;
+  if (name !== undefined && name.length > 1) return keyAliases[name] ?? name;
   const character = text ?? sequence?.slice(-1) ?? '';
   return character === '' || /\p{C}/u.test(character) ? null : character;
 }

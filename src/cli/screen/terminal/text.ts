@@ -1,11 +1,13 @@
 import { styleText } from 'node:util';
-import { printable } from '../../../base/console-text.ts';
-import { charactersOf } from '../../../base/lines.ts';
-import { isSimple, shorten, widthOf } from '../../../base/width.ts';
+import { sanitizeLine } from '../../../base/console-text.ts';
+import { graphemesOf } from '../../../base/lines.ts';
+import { isSingleWidth, shorten, widthOf } from '../../../base/width.ts';
 
-/** Of a terminal's own colours, many are hard to read on white, above all yellow and green. Red is readable everywhere. */
-const colour = 'red';
-export type Style = typeof colour | 'bold' | 'dim' | 'inverse';
+/**
+ * The UI uses only red. Most other ANSI colours, especially yellow and green, are hard to read on a white background.
+ */
+const accentColour = 'red';
+export type Style = typeof accentColour | 'bold' | 'dim' | 'inverse';
 
 export interface Span {
   readonly text: string;
@@ -15,43 +17,43 @@ export interface Span {
 /** One line of the screen. */
 export type Line = readonly Span[];
 
-/** Text from elsewhere: one line without control characters. */
+/** Creates a span from untrusted text, sanitized to a single line without control characters. */
 export const span = (text: string, ...styles: readonly Style[]): Span => ({
-  text: printable(text).replaceAll('\t', '  '),
+  text: sanitizeLine(text).replaceAll('\t', '  '),
   styles,
 });
 
 export const plainText = (line: Line): string => line.map(({ text }) => text).join('');
 
-/** Cut or filled up to exactly `width` columns. */
+/** Truncates or pads the span to exactly `width` columns. */
 export function cell({ text, styles }: Span, width: number): Span {
-  const cut = shorten(text, width);
-  return { text: cut + ' '.repeat(Math.max(0, width - widthOf(cut))), styles };
+  const truncated = shorten(text, width);
+  return { text: truncated + ' '.repeat(Math.max(0, width - widthOf(truncated))), styles };
 }
 
-/** A line of at most `width` columns. */
+/** Truncates the line to at most `width` columns. */
 export function fitLine(line: Line, width: number): Line {
-  let left = width;
+  let remainingWidth = width;
   return line.flatMap(({ text, styles }) => {
-    const cut = shorten(text, left);
-    left -= widthOf(cut);
-    return cut === '' ? [] : [{ text: cut, styles }];
+    const truncated = shorten(text, remainingWidth);
+    remainingWidth -= widthOf(truncated);
+    return truncated === '' ? [] : [{ text: truncated, styles }];
   });
 }
 
-/** A line of exactly `width` columns, shown as the selected one. */
+/** Highlights the line as selected, and truncates or pads it to exactly `width` columns. */
 export function selectedLine(line: Line, width: number): Line {
-  const shown = fitLine(line, width);
-  const rest = width - widthOf(plainText(shown));
-  return [...shown, { text: ' '.repeat(rest), styles: [] }].map(({ text, styles }) => ({
+  const fitted = fitLine(line, width);
+  const padding = width - widthOf(plainText(fitted));
+  return [...fitted, { text: ' '.repeat(padding), styles: [] }].map(({ text, styles }) => ({
     text,
-    // Dim text in reverse is hard to read.
+    // Drop the other styles: dim text is hard to read in inverse video.
     styles: [...styles.filter((style) => style === 'bold'), 'inverse'],
   }));
 }
 
-/** What this screen draws with, for a terminal that knows no Unicode. */
-const asciiFor: Readonly<Record<string, string>> = {
+/** ASCII fallbacks for the UI's symbols, for terminals without Unicode support. */
+const asciiFallbacks: Readonly<Record<string, string>> = {
   '·': '-',
   '–': '-',
   '─': '-',
@@ -63,33 +65,35 @@ const asciiFor: Readonly<Record<string, string>> = {
   '→': '>',
 };
 
-/** In the same columns: `é` becomes `e`, and what has no likeness `?`. */
-export const inAscii = (line: Line): Line =>
+/**
+ * Transliterates a line to ASCII and preserves its width. `é` becomes `e`. Characters without an equivalent become `?`.
+ */
+export const toAsciiLine = (line: Line): Line =>
   line.map(({ text, styles }) => ({
     text: /^[\x20-\x7e]*$/.test(text)
       ? text
-      : Array.from(charactersOf(text), ({ segment }) => asciiOf(segment)).join(''),
+      : Array.from(graphemesOf(text), ({ segment }) => toAsciiCharacter(segment)).join(''),
     styles,
   }));
 
-function asciiOf(character: string): string {
+function toAsciiCharacter(character: string): string {
   const [base = ''] = character.normalize('NFD');
-  return asciiFor[character] ?? (base >= ' ' && base <= '~' ? base : '?'.repeat(widthOf(character)));
+  return asciiFallbacks[character] ?? (base >= ' ' && base <= '~' ? base : '?'.repeat(widthOf(character)));
 }
 
 /**
- * What to write to the terminal for a line. Terminals disagree on the width of some emoji. So the text's place is
- * cleared before it, and the cursor is put to where we take it to end.
+ * Encodes a line as text with ANSI escape sequences. Terminals disagree on the width of some emoji. To keep columns
+ * aligned, this blanks the area of such text first, then moves the cursor to the expected end column.
  */
-export function encode(line: Line, hasColour: boolean): string {
+export function encodeLine(line: Line, hasColour: boolean): string {
   let column = 1;
   return line
     .map(({ text, styles }) => {
       const start = column;
       column += widthOf(text);
-      const shown = styles.filter((style) => hasColour || style !== colour);
-      const steady = isSimple(text) ? text : `${' '.repeat(column - start)}\x1b[${start}G${text}\x1b[${column}G`;
-      return shown.length === 0 ? steady : styleText([...shown], steady, { validateStream: false });
+      const enabledStyles = styles.filter((style) => hasColour || style !== accentColour);
+      const aligned = isSingleWidth(text) ? text : `${' '.repeat(column - start)}\x1b[${start}G${text}\x1b[${column}G`;
+      return enabledStyles.length === 0 ? aligned : styleText([...enabledStyles], aligned, { validateStream: false });
     })
     .join('');
 }

@@ -1,23 +1,26 @@
-import { allEnded } from '../../../base/all-ended.ts';
-import type { CommittedWork, SnapshotRequest, Staged } from '../work.ts';
+import { awaitAll } from '../../../base/all-ended.ts';
+import type { CommittedWork, SnapshotRequest, StagedWork } from '../work.ts';
 import type { WorkProblem } from '../work-problem.ts';
 import { findLeaks } from './leaks.ts';
-import { isAttributes, largeFiles, lfsChanges } from './lfs.ts';
+import { findLargeFiles, findLfsChanges, isAttributesFile } from './lfs.ts';
 
-/** Finds what must not be published, or cannot be, in a new commit. Null if there is nothing of the kind. */
+/**
+ * Checks a new commit for content that must not or cannot be published: secrets, LFS changes and oversized files.
+ * Returns null if there is none.
+ */
 export async function findContentProblem(
   request: SnapshotRequest,
   { commit, parents }: CommittedWork,
-  { inBase, files }: Pick<Staged, 'inBase' | 'files'>,
+  { baseFiles, files }: Pick<StagedWork, 'baseFiles' | 'files'>,
 ): Promise<WorkProblem | null> {
   const { publishDir: gitDir, scratch, lent, isOnGitHub, signal } = request;
   const check = { gitDir, commit, parents, scratch, signal };
-  const [leaks, inLfs, large] = await allEnded([
-    findLeaks({ gitDir, commit, known: parents, lent, signal }),
-    inBase.some(isAttributes) || files.some(isAttributes) ? lfsChanges(check) : [],
-    isOnGitHub ? largeFiles(check) : [],
+  const [leaks, lfsFiles, oversizedFiles] = await awaitAll([
+    findLeaks({ gitDir, commit, remoteCommits: parents, lent, signal }),
+    baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(check) : [],
+    isOnGitHub ? findLargeFiles(check) : [],
   ]);
   if (leaks.length > 0) return { code: 'secrets', leaks };
-  if (inLfs.length > 0) return { code: 'lfs-changes', files: inLfs };
-  return large.length > 0 ? { code: 'large-files', files: large } : null;
+  if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };
+  return oversizedFiles.length > 0 ? { code: 'large-files', files: oversizedFiles } : null;
 }

@@ -1,66 +1,66 @@
 import { basename } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { git } from '../../git.ts';
-import { holds } from '../../git-answers.ts';
-import { attributeIn, differences, filesInTree } from '../staging/index-files.ts';
+import { gitSucceeds } from '../../git-answers.ts';
+import { diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
 
 /**
- * In a commit, a file in Git LFS is only a pointer. So it is in an agent's clone, because the peer does not fetch the
- * content. If an agent changed such a file, it would be pushed as a plain file and break for everybody else. Such a
- * change therefore goes back to the agent.
+ * A Git LFS file is only a pointer in a commit. It is also only a pointer in an agent's clone, because the peer does
+ * not fetch LFS content. If an agent changed such a file, it would be pushed as a regular file and break for everyone
+ * else. The peer therefore sends such a change back to the agent.
  */
 
-/** Makes git leave the pointers as they are, even if the agent's git is set up for LFS. */
-export const withoutLfs = {
+/** git settings that leave LFS pointers untouched, even if the agent's git is configured for LFS. */
+export const lfsDisabledConfig = {
   'filter.lfs.process': '',
   'filter.lfs.smudge': '',
   'filter.lfs.clean': '',
   'filter.lfs.required': 'false',
 } as const;
 
-/** Only `.gitattributes` files say which files are in Git LFS. */
-export const isAttributes = ({ path }: { readonly path: string }): boolean => basename(path) === '.gitattributes';
+/** Whether this is a `.gitattributes` file, the only place that declares LFS files. */
+export const isAttributesFile = ({ path }: { readonly path: string }): boolean => basename(path) === '.gitattributes';
 
 export const usesLfs = (gitDir: string, commit: CommitId, signal: AbortSignal): Promise<boolean> =>
-  holds(['grep', '--quiet', 'filter=lfs', commit, '--', ':(glob)**/.gitattributes'], { gitDir, signal });
+  gitSucceeds(['grep', '--quiet', 'filter=lfs', commit, '--', ':(glob)**/.gitattributes'], { gitDir, signal });
 
 export interface LfsCheck {
   readonly gitDir: string;
   readonly commit: CommitId;
-  /** The commits of the remote repository that it builds on. */
+  /** The remote repository's commits that `commit` builds on. */
   readonly parents: readonly CommitId[];
-  /** The peer's own folder, for an index. */
+  /** A folder private to the peer, for a temporary index. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
-/** The files in Git LFS whose content the commit changes or adds. Moving one is allowed. */
-export async function lfsChanges(check: LfsCheck): Promise<readonly string[]> {
+/** Returns the LFS files whose content the commit changes or adds. Renames are allowed. */
+export async function findLfsChanges(check: LfsCheck): Promise<readonly string[]> {
   const { gitDir, parents, commit, scratch, signal } = check;
   const options = { gitDir, signal };
   if (!(await usesLfs(gitDir, commit, signal))) return [];
-  const changed = await differences(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
+  const changed = await diffTrees(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
   const paths = changed.map(({ path }) => path);
-  const filters = paths.length === 0 ? [] : await attributeIn(commit, 'filter', paths, { ...options, scratch });
-  const inLfs = changed.filter((_, i) => filters[i] === 'lfs');
-  if (inLfs.length === 0) return [];
-  const known = (await Promise.all(parents.map((parent) => filesInTree(parent, options)))).flat();
-  const blobs = new Set(known.map(({ content }) => idIn(content)));
-  return inLfs.filter(({ after }) => !blobs.has(idIn(after ?? ''))).map(({ path }) => path);
+  const filters = paths.length === 0 ? [] : await readAttribute(commit, 'filter', paths, { ...options, scratch });
+  const changedLfsFiles = changed.filter((_, i) => filters[i] === 'lfs');
+  if (changedLfsFiles.length === 0) return [];
+  const parentFiles = (await Promise.all(parents.map((parent) => listTreeFiles(parent, options)))).flat();
+  const parentBlobs = new Set(parentFiles.map(({ content }) => blobIdOf(content)));
+  return changedLfsFiles.filter(({ after }) => !parentBlobs.has(blobIdOf(after ?? ''))).map(({ path }) => path);
 }
 
-const idIn = (content: string): string => content.split(' ')[1] ?? '';
+const blobIdOf = (content: string): string => content.split(' ')[1] ?? '';
 
-/** GitHub refuses a push with a larger file that is not in Git LFS. */
+/** GitHub rejects a push that contains a larger file outside Git LFS. */
 const maxFileBytes = 100 * 1024 ** 2;
 
-/** The files that are too large for GitHub, also those that a later commit removes. */
-export async function largeFiles({ gitDir, parents, commit, signal }: Omit<LfsCheck, 'scratch'>) {
+/** Returns the files that are too large for GitHub, including any that a later commit deletes. */
+export async function findLargeFiles({ gitDir, parents, commit, signal }: Omit<LfsCheck, 'scratch'>) {
   const range = [commit, ...parents.map((parent) => `^${parent}`)];
   const filter = [`--filter=blob:limit=${maxFileBytes + 1}`, '--filter-print-omitted'];
-  // An omitted object has a `~` in front of its id, and no name.
-  const { stdout: all } = await git(['rev-list', '--objects', ...filter, ...range], { gitDir, signal });
-  if (!/^~/m.test(all)) return [];
+  // git prints an omitted object as `~<id>`, without its name.
+  const { stdout: filteredObjects } = await git(['rev-list', '--objects', ...filter, ...range], { gitDir, signal });
+  if (!/^~/m.test(filteredObjects)) return [];
   const { stdout: input } = await git(['rev-list', '--objects', ...range], { gitDir, signal });
   const { stdout } = await git(['cat-file', '--batch-check=%(objectsize) %(rest)'], { gitDir, signal, input });
   const sizes = [...stdout.matchAll(/^(\d+) (.*)$/gm)];

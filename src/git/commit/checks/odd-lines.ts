@@ -1,20 +1,20 @@
 import type { GitOptions } from '../../git.ts';
-import { holds } from '../../git-answers.ts';
+import { gitSucceeds } from '../../git-answers.ts';
 import type { Work } from '../work.ts';
 
-/** More names may not fit on a command line. */
-const mostFiles = 500;
+/** More paths might exceed the command-line length limit. */
+const maxPaths = 500;
 
 /**
- * Whether one of these files has a carriage return or the beginning of a conflict, before or after the change. Most
- * changes have neither, so one search saves the closer looks at line ends and conflicts.
+ * Whether any of the files may contain a carriage return or a conflict marker, before or after the change. Most changes
+ * have neither, so this single search lets callers skip the slower line-ending and conflict checks.
  */
-export async function hasOddLines(
+export async function mayHaveCrOrConflicts(
   paths: readonly string[],
   { baseTree, tree }: Pick<Work, 'baseTree' | 'tree'>,
   options: GitOptions,
 ): Promise<boolean> {
-  if (paths.length === 0 || paths.length > mostFiles) return paths.length > 0;
-  const files = paths.map((path) => `:(top,literal)${path}`);
-  return holds(['grep', '--quiet', '-e', '\r', '-e', '^<<<<<<< ', baseTree, tree, '--', ...files], options);
+  if (paths.length === 0 || paths.length > maxPaths) return paths.length > 0;
+  const pathspecs = paths.map((path) => `:(top,literal)${path}`);
+  return gitSucceeds(['grep', '--quiet', '-e', '\r', '-e', '^<<<<<<< ', baseTree, tree, '--', ...pathspecs], options);
 }

@@ -1,37 +1,40 @@
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { differences } from '../staging/index-files.ts';
+import { diffTrees } from '../staging/index-files.ts';
 
-/** What the usual test runners call a test: `a.test.ts`, `test_a.py`, `a_test.go`, `a_spec.rb`, or a file below `tests/`. */
-const testFile = /(?:^|\/)(?:tests?|__tests__|spec)\/|(?:^|\/)test_[^/]*$|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/;
-export const isTest = (path: string): boolean => testFile.test(path);
+/**
+ * Matches the usual test file names: `a.test.ts`, `test_a.py`, `a_test.go`, `a_spec.rb`, or any file under `tests/`.
+ */
+const testFilePattern =
+  /(?:^|\/)(?:tests?|__tests__|spec)\/|(?:^|\/)test_[^/]*$|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/;
+export const isTestFile = (path: string): boolean => testFilePattern.test(path);
 
-/** What makes a runner leave a test out, or run no other. */
-const skipped =
+/** Matches markers that skip a test, or that run only one test. */
+const skipMarkerPattern =
   /\b(?:it|test|describe|context)\.(?:skip|only|todo)\b|\bx(?:it|describe|test)\(|@(?:Ignore|Disabled|unittest\.skip|pytest\.mark\.skip)|\bt\.Skip(?:Now)?\(|#\[ignore/;
 
-/** Each costs a process. */
-const mostRead = 50;
+/** Inspecting a file costs one git process. */
+const maxInspectedFiles = 50;
 
 export interface WeakenedTests {
   readonly deleted: readonly string[];
   readonly skipped: readonly string[];
 }
 
-/** The test files that a commit deletes, or in which it newly leaves tests out. Reviewers should know. */
-export async function weakenedTests(from: CommitId, to: CommitId, options: GitOptions): Promise<WeakenedTests> {
-  const all = await differences(from, to, options, ['--find-renames', '--diff-filter=DM']);
-  const tests = all.filter(({ path }) => isTest(path));
+/** Finds the test files that a commit deletes or adds skip markers to, so reviewers can be told. */
+export async function findWeakenedTests(from: CommitId, to: CommitId, options: GitOptions): Promise<WeakenedTests> {
+  const changes = await diffTrees(from, to, options, ['--find-renames', '--diff-filter=DM']);
+  const tests = changes.filter(({ path }) => isTestFile(path));
   const deleted = tests.flatMap(({ path, after }) => (after === null ? [path] : []));
   const changed = tests.flatMap(({ path, after }) => (after === null ? [] : [path]));
-  const hasSkips = async (path: string): Promise<boolean> => {
+  const addsSkips = async (path: string): Promise<boolean> => {
     const { stdout } = await git(['diff-tree', '-p', '--unified=0', from, to, '--', `:(literal)${path}`], options);
-    const count = (sign: string): number =>
-      stdout.split('\n').filter((line) => line.startsWith(sign) && skipped.test(line)).length;
-    return count('+') > count('-');
+    const countMarkers = (sign: string): number =>
+      stdout.split('\n').filter((line) => line.startsWith(sign) && skipMarkerPattern.test(line)).length;
+    return countMarkers('+') > countMarkers('-');
   };
-  const found = await Promise.all(
-    changed.slice(0, mostRead).map(async (path) => ((await hasSkips(path)) ? [path] : [])),
+  const skippedPaths = await Promise.all(
+    changed.slice(0, maxInspectedFiles).map(async (path) => ((await addsSkips(path)) ? [path] : [])),
   );
-  return { deleted, skipped: found.flat() };
+  return { deleted, skipped: skippedPaths.flat() };
 }

@@ -1,30 +1,33 @@
 import { type GitOptions, git } from '../../git.ts';
-import { differences, type IndexFile, isGitlink, removeFiles, writeFiles } from './index-files.ts';
+import { addToIndex, diffTrees, type IndexFile, isGitlink, removeFromIndex } from './index-files.ts';
 
 /**
  * A file that was created, changed or removed by tests or tools, not by the agent: `__pycache__`, a log, a snapshot.
  */
 export interface Artifact {
   readonly path: string;
-  /** The version that the tests left, like `IndexFile.content`; null if they removed the file. */
+  /** Mode and object id after the tests ran (see `IndexFile.content`). Null if the tests removed the file. */
   readonly left: string | null;
-  /** The version before that; null if there was no file. */
+  /** Mode and object id before the tests ran. Null if the file did not exist. */
   readonly before: string | null;
 }
 
 /** Artifacts are not published, unless the agent changes them later. */
 export interface Artifacts {
   readonly files: readonly Artifact[];
-  /** A pack with the earlier versions of the files, which may exist nowhere else; null if there are none. */
+  /** Path of a packfile with the original versions, which may exist nowhere else. Null if there are none. */
   readonly pack: string | null;
 }
 
 export const noArtifacts: Artifacts = { files: [], pack: null };
 
-/** What changed between two trees. The earlier versions go into a pack whose name begins with `prefix`. */
+/**
+ * Returns the changes between two trees as artifacts. Saves the original versions in a packfile whose path starts with
+ * `prefix`.
+ */
 export async function findArtifacts(from: string, to: string, prefix: string, options: GitOptions): Promise<Artifacts> {
-  const files = (await differences(from, to, options))
-    // A name that is not UTF-8 could not be written back.
+  const files = (await diffTrees(from, to, options))
+    // Skip paths that are not valid UTF-8: they cannot be written back to the index.
     .filter(({ path }) => !path.includes('\uFFFD'))
     .map(({ path, before, after: left }) => ({ path, left, before }));
   const ids = files.flatMap(({ before }) =>
@@ -39,38 +42,44 @@ export async function findArtifacts(from: string, to: string, prefix: string, op
 }
 
 /**
- * Restores the earlier versions in an index that contains `files`, except for artifacts that the agent has changed
- * since. Returns the agent's files.
+ * Reverts the artifacts in an index that contains `files`. Skips artifacts that the agent has changed since. Returns
+ * the files that belong to the agent's work.
  */
-export async function undoArtifacts(
+export async function revertArtifacts(
   { files: artifacts, pack }: Artifacts,
   files: readonly IndexFile[],
   index: GitOptions,
 ) {
-  const now = new Map(files.map(({ path, content }) => [path, content]));
-  const undone = new Map(
-    artifacts.flatMap((one) => ((now.get(one.path) ?? null) === one.left ? [[one.path, one.before]] : [])),
+  const currentContents = new Map(files.map(({ path, content }) => [path, content]));
+  const reverted = new Map(
+    artifacts.flatMap((artifact) =>
+      (currentContents.get(artifact.path) ?? null) === artifact.left ? [[artifact.path, artifact.before]] : [],
+    ),
   );
-  if (undone.size === 0) return files;
+  if (reverted.size === 0) return files;
   if (pack !== null) await git(['index-pack', '--stdin'], { ...index, inputFile: pack });
-  const work = files.filter(({ path }) => !undone.has(path));
-  await removeFiles(
-    [...undone.keys()].filter((path) => now.has(path)),
+  const agentFiles = files.filter(({ path }) => !reverted.has(path));
+  await removeFromIndex(
+    [...reverted.keys()].filter((path) => currentContents.has(path)),
     index,
   );
-  const back = [...undone].flatMap(([path, content]) => (content === null ? [] : [{ path, content }]));
-  // The agent's work comes last, so it replaces what it conflicts with.
-  if (back.length > 0) await writeFiles([...back, ...inTheWay(work, back)], index);
-  return work;
+  const restored = [...reverted].flatMap(([path, content]) => (content === null ? [] : [{ path, content }]));
+  // Write the agent's files last, so that they win a conflict.
+  if (restored.length > 0) await addToIndex([...restored, ...findPathConflicts(agentFiles, restored)], index);
+  return agentFiles;
 }
 
-/** The agent's files that conflict with a restored one: one path needs a file where the other needs a folder. */
-function inTheWay(work: readonly IndexFile[], back: readonly IndexFile[]): readonly IndexFile[] {
-  const paths = new Set(back.map(({ path }) => path));
-  const folders = new Set(back.flatMap(({ path }) => foldersOf(path)));
-  return work.filter(({ path }) => folders.has(path) || foldersOf(path).some((folder) => paths.has(folder)));
+/**
+ * Returns the agent's files that conflict with a restored file: one path needs a file where the other needs a folder.
+ */
+function findPathConflicts(agentFiles: readonly IndexFile[], restored: readonly IndexFile[]): readonly IndexFile[] {
+  const paths = new Set(restored.map(({ path }) => path));
+  const folders = new Set(restored.flatMap(({ path }) => parentFoldersOf(path)));
+  return agentFiles.filter(
+    ({ path }) => folders.has(path) || parentFoldersOf(path).some((folder) => paths.has(folder)),
+  );
 }
 
-/** `a/b/c` → `a`, `a/b`. */
-export const foldersOf = (path: string): readonly string[] =>
+/** Returns all parent folders of a path: `a/b/c` → `a`, `a/b`. */
+export const parentFoldersOf = (path: string): readonly string[] =>
   [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));

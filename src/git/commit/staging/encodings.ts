@@ -1,42 +1,46 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readPlainFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/plain-file.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { holds, joined, line, separated } from '../../git-answers.ts';
-import { inPublish, type WorkRequest } from '../import.ts';
+import { gitOutput, gitSucceeds, joinNul, splitNul } from '../../git-answers.ts';
+import { publishGitOptions, type WorkRequest } from '../import.ts';
 import type { IndexFile } from './index-files.ts';
 
-/** Larger than any text that people write. */
+/** Maximum size of a file to check. Handwritten text is smaller. */
 const maxTextBytes = 16 * 1024 ** 2;
 
 /**
- * With the attribute `working-tree-encoding`, a file is UTF-16, for example, in every clone, and UTF-8 in git. Agents
- * often write UTF-8 into the clone. git would refuse that, or decode it as UTF-16. So this stores the text of such new
- * and changed files as it is. Returns them for the index.
+ * Finds new and changed files that have a `working-tree-encoding` but were written as UTF-8. Stores them unconverted
+ * and returns their index entries.
+ *
+ * With that attribute, a file is UTF-8 in git and, for example, UTF-16 in a clone. Agents often write UTF-8 anyway,
+ * which git would reject or decode as UTF-16.
  */
-export async function writtenInUtf8(
+export async function storeUtf8Files(
   { clone, ...request }: WorkRequest,
-  inBase: readonly IndexFile[],
+  baseFiles: readonly IndexFile[],
   index: GitOptions,
 ): Promise<readonly IndexFile[]> {
-  const rules = inBase.flatMap(({ path }) => (/(?:^|\/)\.gitattributes$/.test(path) ? [`:(top,literal)${path}`] : []));
-  const options = inPublish({ clone, ...request });
-  const search = ['grep', '--quiet', 'working-tree-encoding=', request.base, '--', ...rules];
-  if (rules.length === 0 || !(await holds(search, options))) return [];
+  const attributePathspecs = baseFiles.flatMap(({ path }) =>
+    /(?:^|\/)\.gitattributes$/.test(path) ? [`:(top,literal)${path}`] : [],
+  );
+  const options = publishGitOptions({ clone, ...request });
+  const grepArgs = ['grep', '--quiet', 'working-tree-encoding=', request.base, '--', ...attributePathspecs];
+  if (attributePathspecs.length === 0 || !(await gitSucceeds(grepArgs, options))) return [];
   const listed = await git(['ls-files', '--modified', '--others', '--exclude-standard', '-z'], index);
-  const input = joined(separated(listed.stdout).filter((path) => !path.endsWith('/')));
+  const input = joinNul(splitNul(listed.stdout).filter((path) => !path.endsWith('/')));
   const { stdout } = await git(['check-attr', '-z', '--stdin', 'working-tree-encoding'], { ...index, input });
   const fields = stdout.split('\0');
   const files: IndexFile[] = [];
   for (let i = 0; i + 2 < fields.length; i += 3) {
     const [path = '', , encoding = ''] = fields.slice(i);
     if (['unspecified', 'unset'].includes(encoding)) continue;
-    const text = await readPlainFile(join(clone, path), maxTextBytes);
-    // Other encodings have zeros, or bytes that UTF-8 does not allow.
+    const text = await readRegularFile(join(clone, path), maxTextBytes);
+    // NUL bytes or invalid UTF-8 mean that the file really has another encoding.
     if (text === null || /[\0\uFFFD]/.test(text)) continue;
-    const id = await line(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
-    const isProgram = ((await lstat(join(clone, path))).mode & 0o100) !== 0;
-    files.push({ path, content: `${isProgram ? '100755' : '100644'} ${id}` });
+    const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
+    const isExecutable = ((await lstat(join(clone, path))).mode & 0o100) !== 0;
+    files.push({ path, content: `${isExecutable ? '100755' : '100644'} ${id}` });
   }
   return files;
 }

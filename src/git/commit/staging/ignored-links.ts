@@ -1,26 +1,31 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { copyPlainFile } from '../../../base/files/plain-file.ts';
-import { found, joined, separated } from '../../git-answers.ts';
-import { inPublish, type WorkRequest } from '../import.ts';
-import { foldersOf } from './artifacts.ts';
+import { copyRegularFile } from '../../../base/files/plain-file.ts';
+import { gitOutputOrNull, joinNul, splitNul } from '../../git-answers.ts';
+import { publishGitOptions, type WorkRequest } from '../import.ts';
+import { parentFoldersOf } from './artifacts.ts';
 
 const maxIgnoreBytes = 1024 ** 2;
 
 /**
- * Finds links that are named like a folder which `.gitignore` ignores. The rule `vendor/` matches only a folder, so git
- * would commit a link `vendor` to the dependencies of another project. This creates folders with the names of the
- * links, next to copies of the `.gitignore` files, and asks git about those.
+ * Returns the symlinks that `.gitignore` would ignore if they were folders. The rule `vendor/` matches only a folder,
+ * so git would commit a `vendor` symlink to another project's dependencies.
+ *
+ * To find them, the function creates a folder for each symlink in a scratch tree, copies the `.gitignore` files there,
+ * and runs `git check-ignore`.
  */
-export async function linksToIgnore(request: WorkRequest, links: readonly string[]): Promise<readonly string[]> {
-  if (links.length === 0) return [];
+export async function findIgnoredSymlinks(
+  request: WorkRequest,
+  symlinks: readonly string[],
+): Promise<readonly string[]> {
+  if (symlinks.length === 0) return [];
   const { clone, scratch } = request;
   const root = join(scratch, 'links');
-  for (const folder of new Set(['.', ...links.flatMap(foldersOf)])) {
+  for (const folder of new Set(['.', ...symlinks.flatMap(parentFoldersOf)])) {
     await mkdir(join(root, folder), { recursive: true });
-    await copyPlainFile(join(clone, folder, '.gitignore'), join(root, folder, '.gitignore'), maxIgnoreBytes);
+    await copyRegularFile(join(clone, folder, '.gitignore'), join(root, folder, '.gitignore'), maxIgnoreBytes);
   }
-  for (const link of links) await mkdir(join(root, link), { recursive: true });
-  const options = { ...inPublish(request), cwd: root, env: { GIT_WORK_TREE: root }, input: joined(links) };
-  return separated((await found(['check-ignore', '--no-index', '-z', '--stdin'], options)) ?? '');
+  for (const symlink of symlinks) await mkdir(join(root, symlink), { recursive: true });
+  const options = { ...publishGitOptions(request), cwd: root, env: { GIT_WORK_TREE: root }, input: joinNul(symlinks) };
+  return splitNul((await gitOutputOrNull(['check-ignore', '--no-index', '-z', '--stdin'], options)) ?? '');
 }

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { type GitOptions, git } from '../../git.ts';
-import { joined, separated } from '../../git-answers.ts';
+import { joinNul, splitNul } from '../../git-answers.ts';
 
-/** A file of an index or a tree. */
+/** A file entry in a git index or tree. */
 export interface IndexFile {
   readonly path: string;
-  /** Its mode and object id. */
+  /** Mode and object id, separated by a space: `100644 <id>`. */
   readonly content: string;
 }
 
@@ -18,11 +18,13 @@ export const isGitlink = (content: string): boolean => content.startsWith('16000
  */
 export interface StagedFile extends IndexFile {
   readonly stage: number;
-  /** git's letter for its state: usually `H`, `S` for `--skip-worktree`, and in lower case for `--assume-unchanged`. */
+  /**
+   * The status tag from `git ls-files -v`: usually `H`, `S` for `--skip-worktree`, lowercase for `--assume-unchanged`.
+   */
   readonly tag: string;
 }
 
-export async function stagedFilesIn(index: GitOptions): Promise<readonly StagedFile[]> {
+export async function listIndexFiles(index: GitOptions): Promise<readonly StagedFile[]> {
   const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], index);
   return stdout.split('\0').flatMap((entry) => {
     const [, tag = '', content, stage, path] = /^(\w) (\d+ [0-9a-f]+) (\d)\t(.*)$/s.exec(entry) ?? [];
@@ -30,7 +32,7 @@ export async function stagedFilesIn(index: GitOptions): Promise<readonly StagedF
   });
 }
 
-export async function filesInTree(tree: string, options: GitOptions): Promise<readonly IndexFile[]> {
+export async function listTreeFiles(tree: string, options: GitOptions): Promise<readonly IndexFile[]> {
   const { stdout } = await git(['ls-tree', '-r', '-z', '--full-tree', tree], options);
   return stdout.split('\0').flatMap((entry) => {
     const [, mode, id, path] = /^(\d+) \w+ ([0-9a-f]+)\t(.*)$/s.exec(entry) ?? [];
@@ -38,32 +40,35 @@ export async function filesInTree(tree: string, options: GitOptions): Promise<re
   });
 }
 
-export async function writeFiles(files: readonly IndexFile[], index: GitOptions): Promise<void> {
+export async function addToIndex(files: readonly IndexFile[], index: GitOptions): Promise<void> {
   if (files.length === 0) return;
   const input = files.map(({ path, content }) => `${content}\t${path}\0`).join('');
   await git(['update-index', '-z', '--index-info'], { ...index, input });
 }
 
-export async function removeFiles(paths: readonly string[], index: GitOptions): Promise<void> {
+export async function removeFromIndex(paths: readonly string[], index: GitOptions): Promise<void> {
   if (paths.length === 0) return;
-  await git(['update-index', '--force-remove', '-z', '--stdin'], { ...index, input: joined(paths) });
+  await git(['update-index', '--force-remove', '-z', '--stdin'], { ...index, input: joinNul(paths) });
 }
 
-/** A file of two trees. The contents are as in `IndexFile`, and null where the file is missing. */
-export interface Difference {
+/**
+ * A file that differs between two trees. `before` and `after` have the format of `IndexFile.content`, and are null if
+ * the file is missing.
+ */
+export interface TreeDiffEntry {
   readonly path: string;
   readonly before: string | null;
   readonly after: string | null;
 }
 
-export async function differences(
+export async function diffTrees(
   from: string,
   to: string,
   options: GitOptions,
-  more: readonly string[] = ['--no-renames'],
-): Promise<readonly Difference[]> {
-  const { stdout } = await git(['diff-tree', '-r', '-z', '--raw', '--no-abbrev', ...more, from, to], options);
-  // `:<mode> <mode> <id> <id> M`, then the path.
+  extraArgs: readonly string[] = ['--no-renames'],
+): Promise<readonly TreeDiffEntry[]> {
+  const { stdout } = await git(['diff-tree', '-r', '-z', '--raw', '--no-abbrev', ...extraArgs, from, to], options);
+  // Fields alternate between `:<mode> <mode> <id> <id> M` and the path.
   const fields = stdout.split('\0');
   return fields.flatMap((path, i) => {
     const [, modeBefore, modeAfter, before, after] = (i % 2 === 1 ? fields[i - 1] : undefined)?.split(/[: ]/) ?? [];
@@ -75,8 +80,8 @@ export async function differences(
 
 const contentOf = (mode = '', id = ''): string | null => (mode === '000000' ? null : `${mode} ${id}`);
 
-/** The value that the tree's `.gitattributes` files give to an attribute, for each path. */
-export async function attributeIn(
+/** Returns the value of a git attribute for each path, according to the tree's `.gitattributes` files. */
+export async function readAttribute(
   tree: string,
   name: string,
   paths: readonly string[],
@@ -85,29 +90,29 @@ export async function attributeIn(
   const index = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
   await git(['read-tree', tree], index);
   const args = ['check-attr', '--cached', '-z', '--stdin', name];
-  // The path, the name and the value.
-  return (await git(args, { ...index, input: joined(paths) })).stdout.split('\0').filter((_, i) => i % 3 === 2);
+  // The output is a sequence of triples: path, attribute name, value.
+  return (await git(args, { ...index, input: joinNul(paths) })).stdout.split('\0').filter((_, i) => i % 3 === 2);
 }
 
-/** The files that differ between two commits or trees. */
+/** Returns the paths that differ between two commits or trees. */
 export const changedPaths = async (
   from: string,
   to: string,
   options: GitOptions,
-  among: readonly string[] = [],
+  pathspecs: readonly string[] = [],
 ): Promise<readonly string[]> =>
-  separated(
-    (await git(['diff-tree', '-r', '--name-only', '--no-renames', '-z', from, to, '--', ...among], options)).stdout,
+  splitNul(
+    (await git(['diff-tree', '-r', '--name-only', '--no-renames', '-z', from, to, '--', ...pathspecs], options)).stdout,
   );
 
-/** The files that differ from those of every parent. The others come from a merged branch. */
-export async function ownChanges(
+/** Returns the paths that differ from every parent. This excludes changes that come from a merged branch. */
+export async function pathsChangedFromAllParents(
   parents: readonly string[],
   commit: string,
   options: GitOptions,
-  among: readonly string[] = [],
+  pathspecs: readonly string[] = [],
 ): Promise<readonly string[]> {
-  const changes = await Promise.all(parents.map((parent) => changedPaths(parent, commit, options, among)));
-  const [first = [], ...others] = changes;
-  return first.filter((path) => others.every((paths) => paths.includes(path)));
+  const changes = await Promise.all(parents.map((parent) => changedPaths(parent, commit, options, pathspecs)));
+  const [firstParentChanges = [], ...otherParentChanges] = changes;
+  return firstParentChanges.filter((path) => otherParentChanges.every((paths) => paths.includes(path)));
 }

@@ -1,28 +1,28 @@
 import { join } from 'node:path';
-import { readPlainFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/plain-file.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { holds, line, separated } from '../../git-answers.ts';
+import { gitOutput, gitSucceeds, splitNul } from '../../git-answers.ts';
 import { readHead } from '../clone-refs.ts';
-import { inPublish, type WorkRequest } from '../import.ts';
-import type { BranchHistory, Staged } from '../work.ts';
-import { clearFlags, type IndexBase, stagedModes, takeIndex } from './agent-index.ts';
-import { takeCaseRenames } from './case-renames.ts';
-import { writtenInUtf8 } from './encodings.ts';
-import { trustExactTimes, trustFiles } from './exact-times.ts';
-import { generatedFolders, isIn } from './generated.ts';
-import { linksToIgnore } from './ignored-links.ts';
+import { publishGitOptions, type WorkRequest } from '../import.ts';
+import type { BranchHistory, StagedWork } from '../work.ts';
+import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
+import { stageCaseRenames } from './case-renames.ts';
+import { storeUtf8Files } from './encodings.ts';
+import { advanceIndexMtime, resolveRacyEntries } from './exact-times.ts';
+import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
+import { findIgnoredSymlinks } from './ignored-links.ts';
 import {
-  filesInTree,
+  addToIndex,
   type IndexFile,
   isGitlink,
-  removeFiles,
+  listIndexFiles,
+  listTreeFiles,
+  removeFromIndex,
   type StagedFile,
-  stagedFilesIn,
-  writeFiles,
 } from './index-files.ts';
-import { ignoreNeverWork } from './never-work.ts';
+import { writeDefaultExcludes } from './never-work.ts';
 
-/** Larger than any file of patterns. */
+/** Maximum size of the clone's `.git/info/exclude`. */
 const maxExcludeBytes = 1024 ** 2;
 
 /**
@@ -31,96 +31,111 @@ const maxExcludeBytes = 1024 ** 2;
  */
 export async function stage(
   request: WorkRequest,
-  start: IndexBase & { readonly history: BranchHistory },
+  indexBase: IndexBase & { readonly history: BranchHistory },
   env: Record<string, string>,
-): Promise<Staged> {
+): Promise<StagedWork> {
   const { clone, scratch, base } = request;
   const index: GitOptions = {
-    ...inPublish(request),
+    ...publishGitOptions(request),
     cwd: clone,
     env: { ...env, GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'index') },
   };
-  const inBase = request.files ?? (await filesInTree(base, inPublish(request)));
-  const excluded = await readPlainFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
-  const tracked = inBase.map(({ path }) => path);
-  await ignoreNeverWork(request.publishDir, tracked, excluded ?? '');
-  const before = await takeCaseRenames(request, await takeIndex(request, start, inBase, index), index);
-  const absent = await clearFlags(clone, before, index);
-  const modes = await stagedModes(before, inBase, index);
-  const submodules = await submodulesIn(inBase, start.history, inPublish(request));
-  await takeCheckedOut(submodules, inBase, request);
-  const inUtf8 = await writtenInUtf8(request, inBase, index);
-  const own = inUtf8.map(({ path }) => path);
+  const baseFiles = request.files ?? (await listTreeFiles(base, publishGitOptions(request)));
+  const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
+  const tracked = baseFiles.map(({ path }) => path);
+  await writeDefaultExcludes(request.publishDir, tracked, agentExcludes ?? '');
+  const initialEntries = await stageCaseRenames(
+    request,
+    await importAgentIndex(request, indexBase, baseFiles, index),
+    index,
+  );
+  const sparsePaths = await clearSkipFlags(clone, initialEntries, index);
+  const modeChanges = await findStagedModeChanges(initialEntries, baseFiles, index);
+  const submodules = await resolveSubmoduleCommits(baseFiles, indexBase.history, publishGitOptions(request));
+  await applyCheckedOutCommits(submodules, baseFiles, request);
+  const utf8Files = await storeUtf8Files(request, baseFiles, index);
+  const utf8Paths = utf8Files.map(({ path }) => path);
   const indexFile = join(scratch, 'index');
-  await trustExactTimes(indexFile, clone, base.length / 2);
-  const repositories = await addAll(before, submodules, tracked, own, index);
-  await trustFiles(indexFile);
-  await writeFiles([...modes, ...inUtf8], index);
-  const added = await stagedFilesIn(index);
-  const { files, nested } = await setGitlinks(added, submodules, repositories, request, index);
-  const gone = new Set([
-    ...removedFromIndex(before, files, inBase),
-    ...(await linksToIgnore(request, newLinks(files, inBase))),
+  await resolveRacyEntries(indexFile, clone, base.length / 2);
+  const nestedRepos = await addAll(initialEntries, submodules, tracked, utf8Paths, index);
+  await advanceIndexMtime(indexFile);
+  await addToIndex([...modeChanges, ...utf8Files], index);
+  const added = await listIndexFiles(index);
+  const { files, nested } = await setGitlinks(added, submodules, nestedRepos, request, index);
+  const droppedPaths = new Set([
+    ...findUntrackedByAgent(initialEntries, files, baseFiles),
+    ...(await findIgnoredSymlinks(request, findNewSymlinks(files, baseFiles))),
   ]);
-  await removeFiles([...gone], index);
+  await removeFromIndex([...droppedPaths], index);
   return {
     index,
-    inBase,
-    files: files.filter(({ path }) => !gone.has(path)),
+    baseFiles,
+    files: files.filter(({ path }) => !droppedPaths.has(path)),
     nested,
-    unresolved: unresolvedIn(before, files),
-    notInClone: [...absent, ...modes.map(({ path }) => path), ...own],
+    unresolved: findUnresolvedConflicts(initialEntries, files),
+    differFromWorkTree: [...sparsePaths, ...modeChanges.map(({ path }) => path), ...utf8Paths],
   };
 }
 
-/** A large file goes into a pack at once. Otherwise it would be compressed here, and again when its object is packed. */
-const largeFilesPacked = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compression=1'];
+/** Streams large files straight into a pack. Otherwise git would compress them twice: now, and again when packing. */
+const packLargeFilesArgs = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compression=1'];
 
 /**
- * Stages everything except submodules, what tools have generated, `others`, and repositories that the agent has created.
- * Returns the folders of the latter.
+ * Stages everything except submodules, generated folders, `skippedPaths`, and nested repositories that the agent
+ * created. Returns the paths of those nested repositories.
  */
 async function addAll(
-  before: readonly IndexFile[],
+  initialEntries: readonly IndexFile[],
   submodules: ReadonlyMap<string, string>,
   tracked: readonly string[],
-  others: readonly string[],
+  skippedPaths: readonly string[],
   index: GitOptions,
 ) {
-  const links = before.filter(({ content }) => isGitlink(content)).map(({ path }) => path);
-  // What the agent added as a repository may be a plain folder by now.
-  await removeFiles(
-    links.filter((path) => !submodules.has(path)),
+  const gitlinks = initialEntries.filter(({ content }) => isGitlink(content)).map(({ path }) => path);
+  // Unstage nested repositories that the agent added: they may be plain folders by now.
+  await removeFromIndex(
+    gitlinks.filter((path) => !submodules.has(path)),
     index,
   );
-  const untracked = separated((await git(['ls-files', '--others', '--exclude-standard', '-z'], index)).stdout);
-  const staged = before.map(({ path }) => path);
-  const generated = generatedFolders([...untracked, ...staged], tracked);
-  await removeFiles(
-    staged.filter((path) => isIn(generated, path)),
+  const untracked = splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], index)).stdout);
+  const staged = initialEntries.map(({ path }) => path);
+  const generated = findGeneratedFolders([...untracked, ...staged], tracked);
+  await removeFromIndex(
+    staged.filter((path) => isInAnyFolder(generated, path)),
     index,
   );
-  // git lists a folder with a repository of its own with a slash at the end, and not its files.
-  const repositories = untracked.flatMap((path) =>
-    path.endsWith('/') && !isIn(generated, path) ? [path.slice(0, -1)] : [],
+  // git lists a nested repository as its folder with a trailing slash, without its files.
+  const nestedRepos = untracked.flatMap((path) =>
+    path.endsWith('/') && !isInAnyFolder(generated, path) ? [path.slice(0, -1)] : [],
   );
-  // Leave out submodules: git would run inside them, with settings that the agent could write.
-  const except = new Set([...links.filter((path) => submodules.has(path)), ...repositories, ...generated, ...others]);
-  const excluded = [...except].map((path) => `:(exclude,top,literal)${path}`);
-  await git([...largeFilesPacked, 'add', '--all', '--', '.', ...excluded], index);
-  return repositories;
+  // Exclude submodules: git would run inside them, with a config that the agent can write.
+  const excludedPaths = new Set([
+    ...gitlinks.filter((path) => submodules.has(path)),
+    ...nestedRepos,
+    ...generated,
+    ...skippedPaths,
+  ]);
+  const excludePathspecs = [...excludedPaths].map((path) => `:(exclude,top,literal)${path}`);
+  await git([...packLargeFilesArgs, 'add', '--all', '--', '.', ...excludePathspecs], index);
+  return nestedRepos;
 }
 
-/** The commits of the submodules. After a merge, a commit is the other side's if only that side has changed it. */
-async function submodulesIn(inBase: readonly IndexFile[], { parents }: BranchHistory, options: GitOptions) {
-  const [base, ...others] = parents;
-  const submodules = gitlinksIn(inBase);
-  for (const merged of others) {
-    const theirs = gitlinksIn(await filesInTree(merged, options));
-    const ancestor = await line(['merge-base', base, merged], options).catch(() => merged);
-    const before = gitlinksIn(await filesInTree(ancestor, options));
+/**
+ * Maps each submodule path to its gitlink. After a merge, the merged side's gitlink wins if only that side changed it.
+ */
+async function resolveSubmoduleCommits(
+  baseFiles: readonly IndexFile[],
+  { parents }: BranchHistory,
+  options: GitOptions,
+) {
+  const [base, ...mergedParents] = parents;
+  const submodules = gitlinksIn(baseFiles);
+  for (const merged of mergedParents) {
+    const theirs = gitlinksIn(await listTreeFiles(merged, options));
+    const ancestor = await gitOutput(['merge-base', base, merged], options).catch(() => merged);
+    const ancestorGitlinks = gitlinksIn(await listTreeFiles(ancestor, options));
     for (const path of new Set([...submodules.keys(), ...theirs.keys()])) {
-      if (submodules.get(path) !== before.get(path)) continue;
+      if (submodules.get(path) !== ancestorGitlinks.get(path)) continue;
       const content = theirs.get(path);
       if (content === undefined) submodules.delete(path);
       else submodules.set(path, content);
@@ -132,60 +147,70 @@ async function submodulesIn(inBase: readonly IndexFile[], { parents }: BranchHis
 const gitlinksIn = (files: readonly IndexFile[]): Map<string, string> =>
   new Map(files.flatMap(({ path, content }) => (isGitlink(content) ? [[path, content]] : [])));
 
-/** Takes the commits that the agent has checked out in submodules, if their servers have these commits. */
-async function takeCheckedOut(submodules: Map<string, string>, inBase: readonly IndexFile[], request: WorkRequest) {
-  const before = gitlinksIn(inBase);
+/** Updates `submodules` to the commits that the agent checked out, if the submodule's mirror has that commit. */
+async function applyCheckedOutCommits(
+  submodules: Map<string, string>,
+  baseFiles: readonly IndexFile[],
+  request: WorkRequest,
+) {
+  const baseGitlinks = gitlinksIn(baseFiles);
   for (const [path, gitDir] of request.submodules) {
     const { commit } = await readHead(join(request.clone, path));
     const content = `160000 ${commit}`;
-    if (commit === null || !submodules.has(path) || content === before.get(path)) continue;
-    if (await holds(['cat-file', '-e', commit], { gitDir, signal: request.signal })) submodules.set(path, content);
+    if (commit === null || !submodules.has(path) || content === baseGitlinks.get(path)) continue;
+    if (await gitSucceeds(['cat-file', '-e', commit], { gitDir, signal: request.signal }))
+      submodules.set(path, content);
   }
 }
 
 /**
- * Sets submodules to these commits, because nobody else could fetch one that the agent made. Any other repository was
- * created by the agent or by tests. It gets an entry with an arbitrary commit, so that those of tests can be recognized
- * as artifacts.
+ * Pins each submodule to its commit in `submodules`, because nobody could fetch a commit that the agent made. Any other
+ * nested repository was created by the agent or by tests. It gets a gitlink with a placeholder commit, so that a
+ * repository created by tests can be recognized as an artifact.
  */
 async function setGitlinks(
   added: readonly IndexFile[],
-  known: ReadonlyMap<string, string>,
-  repositories: readonly string[],
+  submodules: ReadonlyMap<string, string>,
+  nestedRepos: readonly string[],
   { base }: WorkRequest,
   index: GitOptions,
 ) {
-  const found = added.filter(({ content }) => isGitlink(content));
-  const paths = [...new Set([...found.map(({ path }) => path), ...repositories])];
+  const addedGitlinks = added.filter(({ content }) => isGitlink(content));
+  const paths = [...new Set([...addedGitlinks.map(({ path }) => path), ...nestedRepos])];
   if (paths.length === 0) return { files: added, nested: [] };
-  const links = paths.map((path) => ({ path, content: known.get(path) ?? `160000 ${base}` }));
-  await writeFiles(links, index);
-  const files = [...added.filter(({ content }) => !isGitlink(content)), ...links];
-  return { files, nested: links.filter(({ path }) => !known.has(path)) };
+  const gitlinks = paths.map((path) => ({ path, content: submodules.get(path) ?? `160000 ${base}` }));
+  await addToIndex(gitlinks, index);
+  const files = [...added.filter(({ content }) => !isGitlink(content)), ...gitlinks];
+  return { files, nested: gitlinks.filter(({ path }) => !submodules.has(path)) };
 }
 
-/** Files that the agent removed with `git rm --cached`. They are unchanged in the clone, but missing from its index. */
-function removedFromIndex(
-  before: readonly IndexFile[],
+/** Returns the files that the agent removed with `git rm --cached`: unchanged on disk, but missing from its index. */
+function findUntrackedByAgent(
+  initialEntries: readonly IndexFile[],
   files: readonly IndexFile[],
-  inBase: readonly IndexFile[],
+  baseFiles: readonly IndexFile[],
 ): readonly string[] {
-  const [kept, now] = [new Set(before.map(({ path }) => path)), contentsOf(files)];
-  return inBase.flatMap(({ path, content }) =>
-    !kept.has(path) && !isGitlink(content) && now.get(path) === content ? [path] : [],
+  const [indexedPaths, currentContents] = [new Set(initialEntries.map(({ path }) => path)), contentsByPath(files)];
+  return baseFiles.flatMap(({ path, content }) =>
+    !indexedPaths.has(path) && !isGitlink(content) && currentContents.get(path) === content ? [path] : [],
   );
 }
 
-function newLinks(files: readonly IndexFile[], inBase: readonly IndexFile[]): readonly string[] {
-  const known = new Set(inBase.map(({ path }) => path));
-  return files.flatMap(({ path, content }) => (content.startsWith('120000 ') && !known.has(path) ? [path] : []));
+function findNewSymlinks(files: readonly IndexFile[], baseFiles: readonly IndexFile[]): readonly string[] {
+  const basePaths = new Set(baseFiles.map(({ path }) => path));
+  return files.flatMap(({ path, content }) => (content.startsWith('120000 ') && !basePaths.has(path) ? [path] : []));
 }
 
-function unresolvedIn(before: readonly StagedFile[], files: readonly IndexFile[]): readonly string[] {
-  const now = contentsOf(files);
-  const sides = before.filter(({ stage, path, content }) => stage > 1 && now.get(path) === content);
-  return [...new Set(sides.map(({ path }) => path))];
+function findUnresolvedConflicts(
+  initialEntries: readonly StagedFile[],
+  files: readonly IndexFile[],
+): readonly string[] {
+  const currentContents = contentsByPath(files);
+  const untouchedSides = initialEntries.filter(
+    ({ stage, path, content }) => stage > 1 && currentContents.get(path) === content,
+  );
+  return [...new Set(untouchedSides.map(({ path }) => path))];
 }
 
-const contentsOf = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
+const contentsByPath = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
   new Map(files.map(({ path, content }) => [path, content]));

@@ -2,39 +2,42 @@ import type { WallMs } from '../../../protocol/values/ids.ts';
 import { plan } from './plan.ts';
 import {
   type ActionResult,
-  type Answers,
-  afterAction,
-  afterAnswer,
-  afterPoll,
   type PullAction,
   type PullCache,
+  type PullQuery,
+  type PullQueryResults,
   type PullSnapshot,
-  type Question,
+  recordAction,
+  recordPoll,
+  recordQueryResult,
 } from './state.ts';
 
-/** The only way from a plan to GitHub and the mesh. What throws is planned again at the next poll. */
+/** Performs a plan's I/O on GitHub and the mesh. A step that throws is planned again at the next poll. */
 export interface PlanRunner {
-  answer(question: Question): Promise<Answers[keyof Answers]>;
+  answer(question: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]>;
   perform(action: PullAction): Promise<ActionResult>;
 }
 
-/** Carries out one poll's steps, and keeps each result in `record` at once. Returns whether the pull request rests. */
-export async function carryOut(
+/**
+ * Runs the steps of one poll, and stores each result in `state.memory` immediately. Returns true if the pull request is
+ * idle.
+ */
+export async function runPlan(
   snapshot: PullSnapshot,
-  record: { memory: PullCache },
+  state: { memory: PullCache },
   now: WallMs,
-  driver: PlanRunner,
+  runner: PlanRunner,
 ): Promise<boolean> {
-  record.memory = afterPoll(record.memory, snapshot.pull, now);
+  state.memory = recordPoll(state.memory, snapshot.pull, now);
   for (;;) {
-    const step = plan(snapshot, record.memory, now);
+    const step = plan(snapshot, state.memory, now);
     if (step.type === 'rest' || step.type === 'wait') return step.type === 'rest';
     if (step.type === 'ask') {
-      record.memory = afterAnswer(record.memory, step, await driver.answer(step), now);
+      state.memory = recordQueryResult(state.memory, step, await runner.answer(step), now);
       continue;
     }
-    const outcome = await driver.perform(step);
-    record.memory = afterAction(record.memory, step, outcome, now);
+    const outcome = await runner.perform(step);
+    state.memory = recordAction(state.memory, step, outcome, now);
     if (outcome !== 'done') return false;
   }
 }

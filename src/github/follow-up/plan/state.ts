@@ -1,57 +1,60 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import type { MergeRules } from '../../api/branch-rules.ts';
-import type { QueueState, Removal } from '../merge-queue.ts';
+import type { MergeQueueRemoval, QueueState } from '../merge-queue.ts';
 import type { FailedCheck, OpenPull, PullCheck } from '../open-pull.ts';
-import type { FollowUpDraft, FollowUpTask, OwnPull } from '../pull-mesh.ts';
-import type { Conversations } from '../resolved-threads.ts';
+import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+import type { ReviewThreadStatus } from '../resolved-threads.ts';
 
-/** What GitHub and the mesh show about an open pull request at one poll. */
+/** The state of an open pull request on GitHub and in the mesh, at one poll. */
 export interface PullSnapshot {
   readonly pull: OpenPull;
-  readonly own: OwnPull;
-  /** Read before `pull`: a task that ends in between has answered what GitHub still shows as open. */
+  readonly own: TrackedPull;
+  /**
+   * Must be read before `pull`. Otherwise a task could end between the two reads, and comments that it answered would
+   * look unanswered.
+   */
   readonly tasks: readonly FollowUpTask[];
-  /** Those of its base. */
+  /** The merge rules of the base branch. */
   readonly rules: MergeRules;
   readonly queue: QueueState;
-  /** Which of the people on it have write access. */
+  /** The participants who have write access. */
   readonly writers: ReadonlySet<string>;
-  /** Whether GitHub shows this login every check. */
-  readonly seesAllChecks: boolean;
-  /** Whether the overview shows when its checks change. */
+  /** Whether this login can read all checks. */
+  readonly canReadAllChecks: boolean;
+  /** Whether the overview reflects changes to the checks. */
   readonly areChecksTracked: boolean;
   readonly isStopped: boolean;
-  /** When a person last continued the work after a stop. */
+  /** When a user last resumed the work after a stop. */
   readonly continuedAt: WallMs | null;
-  /** Whether so many tasks are open that no other can start. */
+  /** Whether the mesh has reached its limit of open tasks. */
   readonly isFull: boolean;
   readonly mayMerge: boolean;
-  /** Whether another pull request is about to be merged, which would make this one outdated again. */
-  readonly isOtherNext: boolean;
+  /** Whether another pull request is about to be merged, which would make this branch outdated again. */
+  readonly isAnotherPullNext: boolean;
 }
 
-/** What costs too much to ask at every poll. */
-export interface Answers {
+/** Results of the queries that are too expensive to run at every poll, by topic. */
+export interface PullQueryResults {
   /** The code owners whose review is missing. */
   readonly owners: readonly string[];
-  /** Null if GitHub does not show them. */
-  readonly conversations: Conversations | null;
-  /** With the checks of the commit that the queue has tested. */
-  readonly removal: (Removal & { readonly checks: readonly PullCheck[] }) | null;
+  /** The state of the review threads. Null if this login cannot read them. */
+  readonly conversations: ReviewThreadStatus | null;
+  /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
+  readonly removal: (MergeQueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
   readonly baseChecks: readonly PullCheck[];
-  /** Why the failed ones of the question's `checks` have failed. */
+  /** Failure details for the query's `checks`. */
   readonly failures: readonly FailedCheck[];
 }
 
-export interface Question {
+export interface PullQuery {
   readonly type: 'ask';
-  readonly topic: keyof Answers;
-  /** The answer is outdated once this changes. */
+  readonly topic: keyof PullQueryResults;
+  /** A cache key. The cached result is stale once this value changes. */
   readonly version: string;
   readonly checks: readonly PullCheck[];
 }
 
-/** A write. One with the same `id` is carried out only once. */
+/** A side effect on GitHub or the mesh. Each `id` is performed only once. */
 export type PullAction = { readonly id: string } & (
   | { readonly type: 'say'; readonly text: string }
   | { readonly type: 'warn'; readonly problem: string }
@@ -63,15 +66,20 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'update-branch' }
 );
 
-/** `changed`: the snapshot is outdated now. `later`: the action was not carried out, and the next poll repeats it. */
+/**
+ * `changed`: the action made the snapshot stale. `later`: the action was not performed, and the next poll retries it.
+ */
 export type ActionResult = 'done' | 'changed' | 'later';
 
-/** `rest`: only a change on GitHub or in the mesh can make the plan different. `wait`: time can, too. */
-export type PullStep = PullAction | Question | { readonly type: 'wait' } | { readonly type: 'rest' };
+/**
+ * `rest`: the plan changes only if something changes on GitHub or in the mesh. `wait`: the plan may also change over
+ * time.
+ */
+export type PullStep = PullAction | PullQuery | { readonly type: 'wait' } | { readonly type: 'rest' };
 
-export const wait: PullStep = { type: 'wait' };
+export const waitStep: PullStep = { type: 'wait' };
 
-interface Kept<T> {
+interface CachedResult<T> {
   readonly version: string;
   readonly poll: number;
   readonly at: WallMs;
@@ -79,32 +87,32 @@ interface Kept<T> {
 }
 
 /**
- * All that the poller remembers of a pull request. It only saves requests: comments have markers and tasks have keys, so
- * a poller without it repeats nothing that people would see.
+ * The poller's cache for one pull request. The cache only saves requests. Comments have markers and tasks have keys, so
+ * losing the cache causes no visible duplicates.
  */
 export interface PullCache {
-  /** Counts the polls. */
+  /** The number of polls so far. */
   readonly poll: number;
-  /** The newest commit, and when it was first seen. */
+  /** The head commit, and when it was first seen. */
   readonly head: { readonly commit: string; readonly since: WallMs } | null;
-  readonly answers: { readonly [Topic in keyof Answers]?: Kept<Answers[Topic]> };
+  readonly answers: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
   readonly done: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
 }
 
-export const noMemory: PullCache = { poll: 0, head: null, answers: {}, done: [] };
+export const emptyPullCache: PullCache = { poll: 0, head: null, answers: {}, done: [] };
 
-/** Far more than one poll can do, and than twenty follow-ups need. */
-const actionsKept = 1_000;
+/** Far more actions than one poll performs or twenty follow-ups need. */
+const maxRecordedActions = 1_000;
 
-export const afterPoll = (memory: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
+export const recordPoll = (memory: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
   ...memory,
   poll: memory.poll + 1,
   head: memory.head?.commit === commit ? memory.head : { commit, since: now },
 });
 
-export const afterAnswer = (
+export const recordQueryResult = (
   memory: PullCache,
-  { topic, version }: Question,
+  { topic, version }: PullQuery,
   value: unknown,
   at: WallMs,
 ): PullCache => ({
@@ -112,36 +120,42 @@ export const afterAnswer = (
   answers: { ...memory.answers, [topic]: { version, poll: memory.poll, at, value } },
 });
 
-export const afterAction = (memory: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
-  outcome === 'later' ? memory : { ...memory, done: [...memory.done, { id, at, outcome }].slice(-actionsKept) };
+export const recordAction = (memory: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
+  outcome === 'later' ? memory : { ...memory, done: [...memory.done, { id, at, outcome }].slice(-maxRecordedActions) };
 
-/** The input of every decision. */
+/** The input of all planning functions. */
 export interface PlanInput extends PullSnapshot {
   readonly memory: PullCache;
   readonly now: WallMs;
 }
 
-/** Null if the action was carried out before. */
-export const once = ({ memory }: PlanInput, action: PullAction): PullAction | null =>
+/** Returns the action, or null if it was already performed. */
+export const unlessPerformed = ({ memory }: PlanInput, action: PullAction): PullAction | null =>
   memory.done.some(({ id }) => id === action.id) ? null : action;
 
-/** A comment on the pull request. `event` is part of its marker, so it must stay the same in later versions. */
-export const say = (view: PlanInput, event: string, text: string): PullAction | null =>
-  once(view, { type: 'say', id: event, text });
+/**
+ * Returns an action that posts a comment, or null if the comment was already posted. `event` is part of the comment's
+ * marker, so it must stay stable across versions.
+ */
+export const commentOnce = (input: PlanInput, event: string, text: string): PullAction | null =>
+  unlessPerformed(input, { type: 'say', id: event, text });
 
-/** Null if the memory has an answer for this version that is from this poll, or younger than `maxAgeMs`. */
-export function ask(
+/**
+ * Returns a query, or null if the cache has a result for this `version` that is from this poll or younger than
+ * `maxAgeMs`.
+ */
+export function queryIfStale(
   { memory, now }: PlanInput,
-  topic: keyof Answers,
+  topic: keyof PullQueryResults,
   version: string,
   maxAgeMs: number,
   checks: readonly PullCheck[] = [],
-): Question | null {
-  const kept = memory.answers[topic];
-  const isValid = kept?.version === version && (kept.poll === memory.poll || now - kept.at < maxAgeMs);
+): PullQuery | null {
+  const cached = memory.answers[topic];
+  const isValid = cached?.version === version && (cached.poll === memory.poll || now - cached.at < maxAgeMs);
   return isValid ? null : { type: 'ask', topic, version, checks };
 }
 
-/** Names within code spans. */
-export const namesOf = (names: readonly string[]): string =>
+/** Formats names as a comma-separated list of Markdown code spans. */
+export const formatCodeSpans = (names: readonly string[]): string =>
   names.map((name) => `\`${name.replaceAll('`', "'")}\``).join(', ');

@@ -1,65 +1,79 @@
 import { clip } from '../../../base/lines.ts';
-import { summaryText } from '../../text/summary.ts';
-import type { PullCheck, Wait } from '../open-pull.ts';
-import { ask, namesOf, type PlanInput, type Question } from './state.ts';
+import { sanitizeSummary } from '../../text/summary.ts';
+import type { MergeBlocker, PullCheck } from '../open-pull.ts';
+import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
-/** A check that nothing has reported for this long will not come by itself. */
-const silentMs = 10 * 60_000;
-/** GitHub does not say when a conversation is resolved. Each question costs rate limit, so ask often only if one is open. */
-const conversationsMs = { open: 60_000, none: 5 * 60_000 };
+/** A required check that has not reported within this time is assumed never to report. */
+const checkReportTimeoutMs = 10 * 60_000;
+/**
+ * Poll intervals for review threads. GitHub gives no signal when a thread is resolved. Each query counts against the
+ * rate limit, so poll often only while a thread is open.
+ */
+const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
 
-/** What `waitsOf` still has to know. */
-export function askForWaits(view: PlanInput): Question | null {
-  const { askedReviewers, decision, head } = view.pull;
-  const owners = ask(view, 'owners', `${askedReviewers} ${decision} ${head}`, Number.POSITIVE_INFINITY);
-  if (mayNeedOwners(view) && owners !== null) return owners;
-  return askForConversations(view, conversationsMs[openConversations(view) > 0 ? 'open' : 'none']);
+/** Returns the next query that `findMergeBlockers` needs, or null. */
+export function queryMergeBlockers(input: PlanInput): PullQuery | null {
+  const { pendingReviewerCount, decision, head } = input.pull;
+  const ownersQuery = queryIfStale(
+    input,
+    'owners',
+    `${pendingReviewerCount} ${decision} ${head}`,
+    Number.POSITIVE_INFINITY,
+  );
+  if (mayNeedOwners(input) && ownersQuery !== null) return ownersQuery;
+  return queryConversations(input, threadPollIntervalMs[countBlockingThreads(input) > 0 ? 'open' : 'none']);
 }
 
-export const askForConversations = (view: PlanInput, maxAgeMs: number): Question | null =>
-  view.pull.comments.length === 0 ? null : ask(view, 'conversations', `${view.pull.comments.length}`, maxAgeMs);
+export const queryConversations = (input: PlanInput, maxAgeMs: number): PullQuery | null =>
+  input.pull.comments.length === 0
+    ? null
+    : queryIfStale(input, 'conversations', `${input.pull.comments.length}`, maxAgeMs);
 
-/** GitHub itself asks the owners of changed files for a review, but not while the pull request is a draft. */
-const mayNeedOwners = ({ pull }: PlanInput): boolean => pull.askedReviewers > 0 && !pull.isDraft;
+/** GitHub requests reviews from code owners automatically, except on a draft. */
+const mayNeedOwners = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
 
-/** 0 if the base takes a pull request with open conversations. */
-export function openConversations({ pull, rules, memory }: PlanInput): number {
-  const found = pull.comments.length === 0 ? null : memory.answers.conversations?.value;
-  return rules.areConversationsResolved || found?.mustBeResolved ? (found?.openCount ?? 0) : 0;
+/** Counts the unresolved threads that block the merge. Returns 0 if the base does not require resolved threads. */
+export function countBlockingThreads({ pull, rules, memory }: PlanInput): number {
+  const conversations = pull.comments.length === 0 ? null : memory.answers.conversations?.value;
+  return rules.requiresResolvedThreads || conversations?.mustBeResolved ? (conversations?.openCount ?? 0) : 0;
 }
 
-/** What people must do before the pull request can be merged. */
-export function waitsOf(view: PlanInput): readonly Wait[] {
-  const { pull, rules, memory, seesAllChecks } = view;
+/** Lists the actions that users must take before the pull request can be merged. */
+export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
+  const { pull, rules, memory, canReadAllChecks } = input;
   if (pull.isEmpty) return [{ on: 'somebody to close it', text: emptyText(pull.base) }];
-  const owners = (mayNeedOwners(view) && memory.answers.owners?.value) || [];
-  const open = openConversations(view);
-  const conversations = open === 1 ? 'a conversation' : `${open} conversations`;
-  const waiting = pull.checks.filter(({ name, state }) => rules.checks.has(name) && isForPeople(state));
-  const mayCome = isHeadNew(view) || pull.checks.some(({ state }) => state === 'running');
-  const missing = mayCome || !seesAllChecks ? [] : missingIn(pull.checks, view);
+  const owners = (mayNeedOwners(input) && memory.answers.owners?.value) || [];
+  const openCount = countBlockingThreads(input);
+  const conversations = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
+  const waiting = pull.checks.filter(({ name, state }) => rules.checks.has(name) && needsUserAction(state));
+  const mayStillReport = isHeadNew(input) || pull.checks.some(({ state }) => state === 'running');
+  const missing = mayStillReport || !canReadAllChecks ? [] : findMissingChecks(pull.checks, input);
   return [
     ...waiting.map((check) => ({ on: check.name, text: waitingText(check) })),
     ...missing.map((name) => ({ on: name, text: missingText(name) })),
     ...(owners.length === 0 ? [] : [{ on: `a review by ${owners.join(' or ')}`, text: null }]),
-    ...(open === 0 ? [] : [{ on: `${conversations} to be resolved`, text: null }]),
+    ...(openCount === 0 ? [] : [{ on: `${conversations} to be resolved`, text: null }]),
   ];
 }
 
-/** Whether services may still begin to report on the newest commit. */
-export const isHeadNew = ({ memory, now }: PlanInput): boolean => now - (memory.head?.since ?? now) < silentMs;
+/** Whether the head commit is so new that more checks may still appear. */
+export const isHeadNew = ({ memory, now }: PlanInput): boolean =>
+  now - (memory.head?.since ?? now) < checkReportTimeoutMs;
 
-/** The required checks that nobody has reported, for example because their workflow leaves out the changed files. */
-export const missingIn = (checks: readonly PullCheck[], { rules }: PlanInput): readonly string[] =>
+/**
+ * Returns the required checks that have not reported, for example because their workflow's path filter skips the
+ * changed files.
+ */
+export const findMissingChecks = (checks: readonly PullCheck[], { rules }: PlanInput): readonly string[] =>
   [...rules.checks].filter((name) => !checks.some((check) => check.name === name));
 
-const isForPeople = (state: PullCheck['state']): boolean => state === 'waiting' || state === 'stopped';
+const needsUserAction = (state: PullCheck['state']): boolean => state === 'waiting' || state === 'stopped';
 
-const waitingText = ({ name, says }: PullCheck): string =>
-  `${namesOf([name])} is required, and waits for a person.${says === '' ? '' : ` It says:\n\n${summaryText(clip(says, 500))}`}`;
+const waitingText = ({ name, outputText }: PullCheck): string =>
+  `${formatCodeSpans([name])} is required, and waits for a person.${outputText === '' ? '' : ` It says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
 
 const missingText = (name: string): string =>
-  `${namesOf([name])} is required, but nothing has reported it. Perhaps its workflow waits for an approval, leaves out the changed files, or has a mistake.`;
+  `${formatCodeSpans([name])} is required, but nothing has reported it. Perhaps its workflow waits for an approval, leaves out the changed files, or has a mistake.`;
 
 const emptyText = (base: string): string =>
-  `This pull request changes nothing any more. If ${namesOf([base])} has its change by now, close it and its issue.`;
+  `This pull request changes nothing any more. If ${formatCodeSpans([base])} has its change by now, close it and its issue.`;

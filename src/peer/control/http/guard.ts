@@ -1,43 +1,46 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { Context, MiddlewareHandler } from 'hono';
-import { failure } from '../app.ts';
+import { errorResponse } from '../app.ts';
 import { routes } from './routes.ts';
-import { isSame } from './token.ts';
+import { isSameToken } from './token.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /**
- * Refuses requests from web pages. DNS rebinding makes an attacker's domain name point to this PC, and `Host` then
- * contains that name. Any other page has its own address in `Origin`. No answer allows another origin (CORS).
+ * Middleware that rejects requests from other sites' web pages. In a DNS rebinding attack, `Host` contains the
+ * attacker's domain. Any other foreign page reveals itself in `Origin`. No response carries CORS headers.
  */
-export const noWebPages =
-  (ownHost: string): MiddlewareHandler =>
+export const rejectCrossOrigin =
+  (listenHost: string): MiddlewareHandler =>
   async (c, next) => {
     const host = c.req.header('host') ?? '';
-    if (!isThisPc(host, ownHost)) {
+    if (!isLocalHostName(host, listenHost)) {
       const fix = 'use an IP address, or the name that --http gives';
-      return failure(c, 'forbidden', `${JSON.stringify(host.slice(0, 100))} is not a name of this PC: ${fix}`);
+      return errorResponse(c, 'forbidden', `${JSON.stringify(host.slice(0, 100))} is not a name of this PC: ${fix}`);
     }
     const origin = c.req.header('origin');
-    if (origin !== undefined && !isOn(host, origin)) {
-      return failure(c, 'forbidden', 'web pages may not use this API: call it from a program');
+    if (origin !== undefined && !isSameOrigin(host, origin)) {
+      return errorResponse(c, 'forbidden', 'web pages may not use this API: call it from a program');
     }
     return next();
   };
 
 /** DNS rebinding needs a domain name, so every IP address is accepted. */
-function isThisPc(host: string, ownHost: string): boolean {
+function isLocalHostName(host: string, listenHost: string): boolean {
   const name = host
     .replace(/:\d*$/, '')
     .replace(/^\[(.+)\]$/, '$1')
     .toLowerCase();
-  const own = hostname().toLowerCase();
-  // Some PCs are called `office.example.org`. In their own network they are `office` and `office.local` too.
-  const [first] = own.split('.');
-  return isIP(name) !== 0 || ['localhost', own, first, `${first}.local`, ownHost.toLowerCase()].includes(name);
+  const fullName = hostname().toLowerCase();
+  // A host named `office.example.org` is also reachable as `office` and `office.local` on its own network.
+  const [shortName] = fullName.split('.');
+  return (
+    isIP(name) !== 0 ||
+    ['localhost', fullName, shortName, `${shortName}.local`, listenHost.toLowerCase()].includes(name)
+  );
 }
 
-const isOn = (host: string, origin: string): boolean =>
+const isSameOrigin = (host: string, origin: string): boolean =>
   URL.canParse(origin) && new URL(origin).host === host.toLowerCase();
 
 export interface HttpRateLimiters {
@@ -46,29 +49,30 @@ export interface HttpRateLimiters {
 }
 
 /**
- * All clients with the token share one limit, and all others share another. So nobody without the token can use up the
- * first.
+ * Authenticated clients share one rate limit and all other clients share a second, so clients without the token cannot
+ * exhaust the first.
  */
-export const usualAllowances = (): HttpRateLimiters => ({
+export const createDefaultRateLimiters = (): HttpRateLimiters => ({
   withToken: new TokenBucket(50, 200),
   withoutToken: new TokenBucket(5, 50),
 });
 
-export const onlyWithToken =
+/** Middleware that rate-limits every request and requires the bearer token on all non-public routes. */
+export const requireToken =
   (token: string, { withToken, withoutToken }: HttpRateLimiters): MiddlewareHandler =>
   async (c, next) => {
-    const hasToken = isSame(bearerOf(c), token);
-    const allowance = hasToken ? withToken : withoutToken;
-    if (!allowance.takes(performance.now())) {
+    const hasToken = isSameToken(bearerTokenOf(c), token);
+    const limiter = hasToken ? withToken : withoutToken;
+    if (!limiter.tryTake(performance.now())) {
       c.header('retry-after', '1');
-      return failure(c, 'rate-limited', 'too many requests: try again in a second');
+      return errorResponse(c, 'rate-limited', 'too many requests: try again in a second');
     }
     if (hasToken || isPublic(c)) return next();
     c.header('www-authenticate', 'Bearer');
     const fix = 'send `Authorization: Bearer TOKEN`, with PEER_API_TOKEN or the text of api-token in the state folder';
-    return failure(c, 'unauthorized', `the token is missing or wrong: ${fix}`);
+    return errorResponse(c, 'unauthorized', `the token is missing or wrong: ${fix}`);
   };
 
-const bearerOf = (c: Context): string => /^bearer +(\S+)$/i.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
+const bearerTokenOf = (c: Context): string => /^bearer +(\S+)$/i.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
 
 const isPublic = (c: Context): boolean => routes.some((route) => route.isPublic && route.path === c.req.path);

@@ -3,8 +3,8 @@ import { type Route, routes, type SchemaName, schemas } from './routes.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The OpenAPI document of the HTTP API, from the schemas that check its requests and answers. */
-export const openApi = (version: string): Json => ({
+/** Builds the OpenAPI document of the HTTP API from the schemas that validate its requests and responses. */
+export const buildOpenApiDocument = (version: string): Json => ({
   openapi: '3.1.0',
   info: {
     title: 'issue-mesh',
@@ -13,9 +13,9 @@ export const openApi = (version: string): Json => ({
   },
   security: [{ token: [] }],
   paths: Object.fromEntries(
-    [...Map.groupBy(routes, ({ path }) => path)].map(([path, ofPath]) => [
+    [...Map.groupBy(routes, ({ path }) => path)].map(([path, pathRoutes]) => [
       path,
-      Object.fromEntries(ofPath.map((route) => [route.method, operation(route)])),
+      Object.fromEntries(pathRoutes.map((route) => [route.method, buildOperation(route)])),
     ]),
   ),
   components: {
@@ -26,35 +26,37 @@ export const openApi = (version: string): Json => ({
         description: '`PEER_API_TOKEN`, or the text of `api-token` in the state folder.',
       },
     },
-    schemas: components(),
+    schemas: buildComponentSchemas(),
   },
 });
 
-const operation = (route: Route): Json => ({
-  operationId: operationId(route),
+const buildOperation = (route: Route): Json => ({
+  operationId: toOperationId(route),
   summary: route.summary,
   ...(route.isPublic && { security: [] }),
-  parameters: parameters(route),
-  ...(route.body && { requestBody: { required: !route.body.includes('Retry'), content: json(anyOf(route.body)) } }),
+  parameters: buildParameters(route),
+  ...(route.body && {
+    requestBody: { required: !route.body.includes('Retry'), content: jsonContent(anyOf(route.body)) },
+  }),
   responses: {
     ...Object.fromEntries(
       (route.statuses ?? [200]).map((status) => [status, { description: route.summary, content: answer(route) }]),
     ),
-    default: { description: 'What went wrong, in one sentence.', content: json(ref('Error')) },
+    default: { description: 'What went wrong, in one sentence.', content: jsonContent(schemaRef('Error')) },
   },
 });
 
 /** `POST /api/tasks/{id}/cancel` → `postTasksIdCancel` */
-const operationId = ({ method, path }: Route): string =>
+const toOperationId = ({ method, path }: Route): string =>
   method +
   path
     .replace(/^\/api/, '')
     .replaceAll(/\.json$|[{}]/g, '')
     .replaceAll(/\/(.)/g, (_, first: string) => first.toUpperCase());
 
-function parameters({ path, query, headers = {} }: Route): readonly Json[] {
+function buildParameters({ path, query, headers = {} }: Route): readonly Json[] {
   const inPath = path.includes('{id}')
-    ? [{ name: 'id', in: 'path', required: true, description: idText, schema: { type: 'string' } }]
+    ? [{ name: 'id', in: 'path', required: true, description: idParameterDescription, schema: { type: 'string' } }]
     : [];
   const { properties = {} } = query === undefined ? {} : z.toJSONSchema(query, { io: 'output' });
   const inQuery = Object.entries(properties).map(([name, schema]) => ({ name, in: 'query', schema }));
@@ -67,25 +69,29 @@ function parameters({ path, query, headers = {} }: Route): readonly Json[] {
   return [...inPath, ...inQuery, ...inHeaders];
 }
 
-const idText =
+const idParameterDescription =
   'An issue or pull request (`7`, `acme/widgets#7` or a URL, percent-encoded), or a task id or its beginning.';
 
 const answer = ({ answer }: Route): Json =>
-  answer in schemas ? json(ref(answer as SchemaName)) : { [answer]: { schema: { type: textual(answer) } } };
-const textual = (type: string): string => (type === 'application/json' ? 'object' : 'string');
+  answer in schemas
+    ? jsonContent(schemaRef(answer as SchemaName))
+    : { [answer]: { schema: { type: schemaTypeFor(answer) } } };
+const schemaTypeFor = (type: string): string => (type === 'application/json' ? 'object' : 'string');
 
-const json = (schema: Json): Json => ({ 'application/json': { schema } });
+const jsonContent = (schema: Json): Json => ({ 'application/json': { schema } });
 const anyOf = ([first, ...others]: readonly SchemaName[]): Json =>
   first !== undefined && others.length === 0
-    ? ref(first)
-    : { anyOf: [first, ...others].map((name) => name && ref(name)) };
-const ref = (name: SchemaName): Json => ({ $ref: place(name) });
-const place = (name: string): string => `#/components/schemas/${name}`;
+    ? schemaRef(first)
+    : { anyOf: [first, ...others].map((name) => name && schemaRef(name)) };
+const schemaRef = (name: SchemaName): Json => ({ $ref: schemaUri(name) });
+const schemaUri = (name: string): string => `#/components/schemas/${name}`;
 
-function components(): Json {
+function buildComponentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
   for (const [id, schema] of Object.entries(schemas)) registry.add(schema, { id });
-  // `input`: fields with a default are optional, and answers may get more fields.
-  const made = z.toJSONSchema(registry, { io: 'input', uri: place });
-  return Object.fromEntries(Object.entries(made.schemas).map(([name, { $schema, $id, ...schema }]) => [name, schema]));
+  // With `io: 'input'`, fields with a default are optional, and responses may gain additional fields.
+  const generated = z.toJSONSchema(registry, { io: 'input', uri: schemaUri });
+  return Object.fromEntries(
+    Object.entries(generated.schemas).map(([name, { $schema, $id, ...schema }]) => [name, schema]),
+  );
 }

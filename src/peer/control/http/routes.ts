@@ -10,13 +10,13 @@ import {
   logQuerySchema,
   logReplySchema,
   nodeJsonSchema,
+  pauseReplySchema,
   peersJsonSchema,
   retrySchema,
   statusJsonSchema,
   stoppingSchema,
   submittedSchema,
   taskRequestSchema,
-  workReplySchema,
 } from '../shapes.ts';
 import { submissionSchema } from '../submission.ts';
 import {
@@ -27,7 +27,7 @@ import {
   watchRequestSchema,
 } from '../watch-shapes.ts';
 
-/** The schemas of requests and answers, by their names in the OpenAPI document. */
+/** The request and response schemas, keyed by their names in the OpenAPI document. */
 export const schemas = {
   Health: healthSchema,
   Status: statusJsonSchema,
@@ -44,7 +44,7 @@ export const schemas = {
   Dismissed: dismissReplySchema,
   Log: logReplySchema,
   Costs: costsJsonSchema,
-  Work: workReplySchema,
+  Work: pauseReplySchema,
   Stopping: stoppingSchema,
   Watches: watchesJsonSchema,
   WatchRequest: watchRequestSchema,
@@ -57,22 +57,22 @@ export type SchemaName = keyof typeof schemas;
 
 export interface Route {
   readonly method: 'get' | 'post';
-  /** As OpenAPI writes it: `/api/tasks/{id}`. */
+  /** In OpenAPI syntax: `/api/tasks/{id}`. */
   readonly path: string;
   readonly summary: string;
   /** The body matches any one of these schemas. */
   readonly body?: readonly SchemaName[];
   readonly query?: z.ZodObject;
-  /** The schema of the answer, or its media type if it has no schema. */
+  /** The response schema, or the response's media type if it has no schema. */
   readonly answer: SchemaName | `text/${string}` | 'application/json';
-  /** By default 200. */
+  /** Success status codes. Defaults to 200. */
   readonly statuses?: readonly number[];
   readonly headers?: Readonly<Record<string, string>>;
-  /** Answered without a token. */
+  /** Set if the route requires no token. */
   readonly isPublic?: true;
 }
 
-/** The routes of the HTTP API: those of the control API, except the ones that only the commands need. */
+/** The routes of the HTTP API: all control API routes except those that only the CLI needs. */
 export const routes: readonly Route[] = [
   {
     method: 'get',

@@ -1,51 +1,57 @@
 import { Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import type { HttpAddress } from '../../home/address.ts';
-import { failure } from '../app.ts';
+import { errorResponse } from '../app.ts';
 import type { RequestHandler } from '../server.ts';
-import { noWebPages, onlyWithToken, usualAllowances } from './guard.ts';
+import { createDefaultRateLimiters, rejectCrossOrigin, requireToken } from './guard.ts';
 import { type HttpListener, listenOn } from './listen.ts';
-import { addPage } from './page/routes.ts';
-import { SignIns } from './page/sign-in.ts';
+import { addStatusPageRoutes } from './page/routes.ts';
+import { PageAuthenticator } from './page/sign-in.ts';
 import { routes } from './routes.ts';
 
 export interface HttpOptions {
   readonly address: HttpAddress;
   readonly token: string;
-  readonly allowances?: ReturnType<typeof usualAllowances>;
+  readonly rateLimiters?: ReturnType<typeof createDefaultRateLimiters>;
 }
 
 export interface HttpApi extends HttpListener {
-  /** Answers requests by `control`. Requests that arrived before this call wait for it. */
+  /** Starts forwarding requests to `control`. Earlier requests wait until this is called. */
   serve(control: RequestHandler): void;
-  /** The path of a link that signs one device in to the page. */
-  signInPath(): string;
+  /** Returns the path of a new one-time sign-in link for the status page. */
+  createSignInPath(): string;
 }
 
-/** Strangers must not be able to use up the peer's open files with connections. */
+/** Prevents unauthenticated clients from exhausting the peer's file descriptors. */
 const maxConnections = 200;
-/** The form has one short field. The control API limits the bodies of all other routes. */
+/** The sign-in form has one short field. The control API limits the body size of all other routes. */
 const maxSignInBytes = 4 * 1024;
 
 /**
- * Listens for the HTTP API: the control API over TCP, for clients with the token.
+ * Starts the HTTP API, which serves the control API over TCP to clients with the token.
  * @throws ControlError `no-socket` if the address cannot be used.
  */
-export async function openHttpApi({ address, token, allowances = usualAllowances() }: HttpOptions): Promise<HttpApi> {
+export async function openHttpApi({
+  address,
+  token,
+  rateLimiters = createDefaultRateLimiters(),
+}: HttpOptions): Promise<HttpApi> {
   const { promise: control, resolve: serve } = Promise.withResolvers<RequestHandler>();
   const app = new Hono();
-  app.use(noWebPages(address.host));
-  // Before the sign-in, which reads its body without a token.
+  app.use(rejectCrossOrigin(address.host));
+  // Must precede the sign-in route, which reads the body of unauthenticated requests.
   app.use('/sign-in', bodyLimit({ maxSize: maxSignInBytes, onError: (c) => c.text('the form is too large', 413) }));
-  const signIns = new SignIns(token);
-  addPage(app, { signIns, control, strangers: allowances.withoutToken });
-  app.use(onlyWithToken(token, allowances));
+  const signIns = new PageAuthenticator(token);
+  addStatusPageRoutes(app, { signIns, control, anonymousLimiter: rateLimiters.withoutToken });
+  app.use(requireToken(token, rateLimiters));
   for (const { method, path } of routes) {
     app.on(method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1'), async (c) => (await control)(c.req.raw));
   }
-  app.notFound((c) => failure(c, 'not-found', `there is no ${c.req.method} ${c.req.path}: see /api/openapi.json`));
+  app.notFound((c) =>
+    errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}: see /api/openapi.json`),
+  );
 
   const name = { what: 'the HTTP API', flag: '--http' };
   const listener = await listenOn(address, app.fetch, maxConnections, name);
-  return { ...listener, serve, signInPath: () => `/?code=${signIns.newCode(Date.now())}` };
+  return { ...listener, serve, createSignInPath: () => `/?code=${signIns.createCode(Date.now())}` };
 }

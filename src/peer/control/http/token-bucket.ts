@@ -1,22 +1,22 @@
-/** A token bucket: allows `burst` requests at once, and `perSecond` on average. */
+/** Rate limiter that allows `burst` requests at once and `perSecond` requests on average. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
-  #left: number;
-  #at = 0;
+  #tokens: number;
+  #refilledAtMs = 0;
 
   constructor(perSecond: number, burst: number) {
     this.#perSecond = perSecond;
     this.#burst = burst;
-    this.#left = burst;
+    this.#tokens = burst;
   }
 
-  /** Returns false if the request must be refused. `nowMs` is the time on a monotonic clock. */
-  takes(nowMs: number): boolean {
-    this.#left = Math.min(this.#burst, this.#left + ((nowMs - this.#at) / 1_000) * this.#perSecond);
-    this.#at = nowMs;
-    if (this.#left < 1) return false;
-    this.#left -= 1;
+  /** Takes one token, or returns false if none is available. `nowMs` must come from a monotonic clock. */
+  tryTake(nowMs: number): boolean {
+    this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#refilledAtMs) / 1_000) * this.#perSecond);
+    this.#refilledAtMs = nowMs;
+    if (this.#tokens < 1) return false;
+    this.#tokens -= 1;
     return true;
   }
 }

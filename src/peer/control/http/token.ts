@@ -7,18 +7,19 @@ import type { Home } from '../../home/home.ts';
 const tokenVariable = 'PEER_API_TOKEN';
 
 /**
- * The token of the HTTP API: PEER_API_TOKEN, or else one in the state folder, created at its first use.
+ * Returns the token of the HTTP API: PEER_API_TOKEN if set, otherwise the token file in the state folder, which is
+ * created on first use.
  * @throws HomeError
  */
-export async function apiToken(
+export async function loadApiToken(
   { apiToken: path }: Pick<Home, 'apiToken'>,
   env: Readonly<Record<string, string | undefined>> = {},
 ): Promise<string> {
-  const given = givenToken(env);
-  if (given !== null) return given;
+  const envToken = tokenFromEnv(env);
+  if (envToken !== null) return envToken;
   await createIfMissing(path);
   const token = (await readSecret(path))?.trim() ?? '';
-  if (isToken(token)) return token;
+  if (isValidToken(token)) return token;
   throw new HomeError(
     'bad-token',
     path,
@@ -27,27 +28,28 @@ export async function apiToken(
 }
 
 /**
- * The token in PEER_API_TOKEN; null if there is none.
+ * Returns the token in PEER_API_TOKEN, or null if the variable is unset or empty.
  * @throws HomeError
  */
-export function givenToken(env: Readonly<Record<string, string | undefined>>): string | null {
-  const given = env[tokenVariable] ?? '';
-  if (given === '' || isToken(given)) return given || null;
+export function tokenFromEnv(env: Readonly<Record<string, string | undefined>>): string | null {
+  const value = env[tokenVariable] ?? '';
+  if (value === '' || isValidToken(value)) return value || null;
   const message = `${tokenVariable} must have 16 characters or more, without spaces: correct it, or unset it`;
   throw new HomeError('bad-token', tokenVariable, message);
 }
 
-const isToken = (text: string): boolean => /^[!-~]{16,}$/.test(text);
+const isValidToken = (text: string): boolean => /^[!-~]{16,}$/.test(text);
 
 async function createIfMissing(path: string): Promise<void> {
   const token = `${randomBytes(32).toString('base64url')}\n`;
-  const found = await readFile(path, 'latin1').catch(() => null);
-  if (found === null) await createAtomically(path, token);
+  const content = await readFile(path, 'latin1').catch(() => null);
+  if (content === null) await createAtomically(path, token);
   // A power cut can leave a file empty, or full of NUL bytes.
-  else if (/^\0*$/.test(found)) await writeAtomically(path, token);
+  else if (/^\0*$/.test(content)) await writeAtomically(path, token);
 }
 
-/** Takes the same time for every wrong token, whatever its length. */
-export const isSame = (given: string, token: string): boolean => timingSafeEqual(digest(given), digest(token));
+/** Compares in constant time. Hashing first hides differences in length. */
+export const isSameToken = (candidate: string, token: string): boolean =>
+  timingSafeEqual(digest(candidate), digest(token));
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();

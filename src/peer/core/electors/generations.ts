@@ -1,36 +1,36 @@
 import type { Generation } from '../../../protocol/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { Furthest, isTerminal, isWithNewer, succeed } from '../../../protocol/state.ts';
-import { isAlive } from '../../../protocol/summary.ts';
+import { enterGeneration, isInUnknownPhase, isTerminal, ProgressRank } from '../../../protocol/state.ts';
+import { hasHadLeader } from '../../../protocol/summary.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { Step } from '../step/step.ts';
-import type { Entry } from '../tasks/catalogue.ts';
+import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { Adoption } from './adoption.ts';
 import { Moves } from './moves.ts';
-import type { Parts } from './parts.ts';
+import type { ElectorDeps } from './parts.ts';
 import type { Register } from './registers.ts';
 import type { Seats } from './seats.ts';
 
 type GenerationMessage = MessageOf<'need-install' | 'install' | 'installed' | 'read' | 'read-answer' | 'leaving'>;
 
 /**
- * Changes the electorates of tasks: their leaders move them as PCs come and go, the survivor of two electors takes
- * over, and a person can adopt a task.
+ * Changes the electorates of tasks. There are three ways: a leader moves its task as PCs join and leave, the survivor
+ * of two electors takes over, or a user adopts the task.
  */
 export class Generations {
-  readonly #parts: Parts;
+  readonly #deps: ElectorDeps;
   readonly #seats: Seats;
   readonly #adoption: Adoption;
   readonly #requests: Requests;
   readonly moves: Moves;
 
-  constructor(parts: Parts, seats: Seats, requests: Requests) {
-    this.#parts = parts;
+  constructor(deps: ElectorDeps, seats: Seats, requests: Requests) {
+    this.#deps = deps;
     this.#seats = seats;
     this.#requests = requests;
-    this.moves = new Moves(parts);
-    this.#adoption = new Adoption(parts, this.moves, requests);
+    this.moves = new Moves(deps);
+    this.#adoption = new Adoption(deps, this.moves, requests);
   }
 
   onMessage(from: PeerId, message: GenerationMessage, step: Step): void {
@@ -46,8 +46,8 @@ export class Generations {
       case 'read-answer':
         return this.#adoption.onReadAnswer(from, message, step);
       case 'leaving':
-        this.#parts.membership.leaving(from);
-        return this.#considerAll(step);
+        this.#deps.membership.markLeaving(from);
+        return this.#scheduleElections(step);
     }
   }
 
@@ -59,96 +59,105 @@ export class Generations {
     this.#adoption.onTimer(request, step);
   }
 
-  /** This peer is about to stop and moves its seats to other peers, if there are any. */
+  /** Announces that this peer is about to stop, so that its seats move to other peers, if there are any. */
   leave(step: Step): void {
-    const { membership, config } = this.#parts;
-    membership.leaving(config.self);
+    const { membership, config } = this.#deps;
+    membership.markLeaving(config.self);
     step.sendAll(membership.neighbours(), { type: 'leaving' });
-    this.#considerAll(step);
+    this.#scheduleElections(step);
   }
 
-  /** Called every few seconds to find electorates that need a change. */
-  check(step: Step): void {
-    const { registers, catalogue, healing, config } = this.#parts;
+  /** Looks for electorates that need to change. Called every few seconds. */
+  checkElectorates(step: Step): void {
+    const { registers, catalogue, healing, config } = this.#deps;
     for (const entry of catalogue.all()) this.#installAnnounced(entry, step);
     for (const task of registers.tasks()) {
       const register = registers.current(task);
       const entry = catalogue.get(task);
       if (register === undefined || entry === undefined) continue;
-      if (isTerminal(entry.state) || registers.isOver(register)) {
-        healing.forget(task);
+      if (isTerminal(entry.state) || registers.isSuperseded(register)) {
+        healing.clear(task);
         continue;
       }
-      healing.check(task, register.generation, step.monoMs);
+      healing.trackSize(task, register.generation, step.monoMs);
       if (healing.mayTakeOver(register.generation, config.self, step.monoMs)) this.#takeOver(register, step);
-      else this.#seats.considerTurn(task, step);
+      else this.#seats.scheduleTurn(task, step);
     }
   }
 
   /**
-   * M2: a generation is announced only once its seal is committed, so its electors may install it from the
-   * announcement. This is the only way if the peer that moved the task is gone and, after a fork, the earlier electors
-   * follow another copy of the task.
+   * M2: a generation is announced only after its seal is committed, so its electors may install it from the
+   * announcement. There is no other way if the peer that moved the task is gone and the previous electors follow
+   * another fork of the task.
    */
-  #installAnnounced({ task, state, stamp }: Entry, step: Step): void {
+  #installAnnounced({ task, state, stamp }: CatalogueEntry, step: Step): void {
     const { generation } = state;
-    if (stamp === null || isAlive(stamp) || isTerminal(state) || generation === null) return;
-    const { registers, config } = this.#parts;
-    if (!generation.electorate.includes(config.self) || registers.at(task.id, generation.id) !== undefined) return;
+    if (stamp === null || hasHadLeader(stamp) || isTerminal(state) || generation === null) return;
+    const { registers, config } = this.#deps;
+    if (!generation.electorate.includes(config.self) || registers.get(task.id, generation.id) !== undefined) return;
     this.#onInstall(config.self, { type: 'install', task: task.id, state }, step);
   }
 
-  /** The register in which this peer votes on the task, read before news about the task is applied. */
-  living(task: TaskId): Register | null {
-    const register = this.#parts.registers.current(task);
-    return register === undefined || this.#parts.registers.isOver(register) ? null : register;
-  }
-
   /**
-   * Called after news was applied. If the register has ended and its successor is not the one it was sealed for, the
-   * task has forked.
+   * Returns the register in which this peer currently votes on the task. Call this before applying an update to the
+   * task.
    */
-  onNews(task: TaskId, before: Register | null, step: Step): void {
-    const stamp = this.#parts.catalogue.get(task)?.stamp ?? null;
-    if (before === null || stamp === null || !this.#parts.registers.isOver(before)) return;
-    this.#noteFork(before, stamp.generation, step);
-  }
-
-  #noteFork(before: Register, { number }: Pick<Generation, 'number'>, step: Step): void {
-    const { task, generation, acceptor } = before;
-    // A sole elector cannot have missed the seal of its own generation.
-    const isAlone = generation.electorate.length === 1 && acceptor.accepted?.value.moved === null;
-    if (number <= generation.number || isAlone) step.emit({ type: 'fork-met', task, generation });
+  activeRegister(task: TaskId): Register | null {
+    const register = this.#deps.registers.current(task);
+    return register === undefined || this.#deps.registers.isSuperseded(register) ? null : register;
   }
 
   /**
-   * A majority of two electors is both of them. When one has been silent for too long, the other continues alone, even
-   * if only to announce that the task has ended. It leaves a task that is with a newer program to that.
+   * Detects a fork after a task update was applied. The task has forked if the register is superseded by a generation
+   * other than the successor named in its seal.
+   */
+  onTaskUpdated(task: TaskId, previousRegister: Register | null, step: Step): void {
+    const stamp = this.#deps.catalogue.get(task)?.stamp ?? null;
+    if (previousRegister === null || stamp === null || !this.#deps.registers.isSuperseded(previousRegister)) return;
+    this.#reportFork(previousRegister, stamp.generation, step);
+  }
+
+  #reportFork(previousRegister: Register, { number }: Pick<Generation, 'number'>, step: Step): void {
+    const { task, generation, acceptor } = previousRegister;
+    // A sole elector cannot have missed the seal of its own generation.
+    const isUnsealedSoleElector = generation.electorate.length === 1 && acceptor.accepted?.value.moved === null;
+    if (number <= generation.number || isUnsealedSoleElector) step.emit({ type: 'fork-met', task, generation });
+  }
+
+  /**
+   * Continues a task alone. Two electors need both votes for a majority, so after a long silence the survivor takes
+   * over, even if only to announce the task's end. Skips a task whose state only a newer version understands.
    */
   #takeOver(register: Register, step: Step): void {
-    const { registers, healing, config, catalogue } = this.#parts;
+    const { registers, healing, config, catalogue } = this.#deps;
     const entry = catalogue.get(register.task);
     const { state } = registers.read(register);
-    if (entry === undefined || isWithNewer(state)) return;
-    const next = healing.forcedSuccessor(register.generation, [config.self]);
-    // The other elector may do the same, and get further. If the two copies had different ranks, one could cancel a
-    // duplicate and the other give way to it.
-    const furthest = Math.max(state.furthest, Furthest.publishing);
-    this.moves.begin(entry.task, next, { ...succeed(state, next), furthest }, 'the other PC is gone', step);
+    if (entry === undefined || isInUnknownPhase(state)) return;
+    const nextGeneration = healing.forcedSuccessor(register.generation, [config.self]);
+    // The other elector may also take over and get further, so rank this fork as publishing. With different ranks, one
+    // fork could cancel a duplicate while the other fork yields to that duplicate.
+    const furthest = Math.max(state.furthest, ProgressRank.publishing);
+    this.moves.begin(
+      entry.task,
+      nextGeneration,
+      { ...enterGeneration(state, nextGeneration), furthest },
+      'the other PC is gone',
+      step,
+    );
   }
 
   #onInstall(from: PeerId, message: MessageOf<'install'>, step: Step): void {
-    const before = this.living(message.task);
+    const previousRegister = this.activeRegister(message.task);
     if (!this.moves.onInstall(from, message, step)) return;
     const { generation } = message.state;
-    if (before !== null && generation !== null) this.#noteFork(before, generation, step);
-    const entry = this.#parts.catalogue.get(message.task);
-    if (entry !== undefined) this.#seats.take(entry.task, null);
-    this.#seats.forgetCancels(message.task, this.#requests);
+    if (previousRegister !== null && generation !== null) this.#reportFork(previousRegister, generation, step);
+    const entry = this.#deps.catalogue.get(message.task);
+    if (entry !== undefined) this.#seats.open(entry.task, null);
+    this.#seats.dropRemoteCancels(message.task, this.#requests);
     this.#seats.onReleased(message.task, step);
   }
 
-  #considerAll(step: Step): void {
-    for (const task of this.#parts.registers.tasks()) this.#seats.considerTurn(task, step);
+  #scheduleElections(step: Step): void {
+    for (const task of this.#deps.registers.tasks()) this.#seats.scheduleTurn(task, step);
   }
 }

@@ -1,4 +1,4 @@
-import { electorateSize, isOffAim, nextElectorate } from '../../../election/electorate.ts';
+import { electorateSize, needsReconfiguration, nextElectorate } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
 import type { Generation } from '../../../protocol/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
@@ -8,15 +8,15 @@ import type { Membership } from '../mesh/membership.ts';
 import { randomHex } from '../step/random.ts';
 
 /**
- * Decides when to move a task to other electors, and to which. It aims for the electorate size that suits the mesh,
- * made of peers that are up. It waits before it replaces a lost elector, since most PCs come back. It does not wait if
- * the elector said goodbye or the generation was forced.
+ * Decides when to move a task to other electors, and to which. The target is an electorate of live peers whose size
+ * suits the mesh. A lost elector is replaced only after a delay, because most PCs come back. There is no delay if the
+ * elector is leaving or the generation was forced.
  */
-export class Healing {
+export class ElectorateHealer {
   readonly #timing: Timing;
   readonly #membership: Membership;
   readonly #random: () => number;
-  /** Since when a task's electorate has had the wrong size. */
+  /** When each task's electorate was first seen with the wrong size. */
   readonly #wrongSizeSince = new Map<TaskId, MonoMs>();
 
   constructor(timing: Timing, membership: Membership, random: () => number) {
@@ -25,22 +25,23 @@ export class Healing {
     this.#random = random;
   }
 
-  /** Called every few seconds. The time is counted from the first call that finds the wrong size. */
-  check(task: TaskId, { electorate }: Generation, now: MonoMs): void {
-    const isRight = electorate.length === electorateSize(this.#membership.staying().length);
-    if (isRight) this.#wrongSizeSince.delete(task);
+  /** Records when the electorate first has the wrong size. Called every few seconds. */
+  trackSize(task: TaskId, { electorate }: Generation, now: MonoMs): void {
+    const hasTargetSize = electorate.length === electorateSize(this.#membership.electorCandidates().length);
+    if (hasTargetSize) this.#wrongSizeSince.delete(task);
     else if (!this.#wrongSizeSince.has(task)) this.#wrongSizeSince.set(task, now);
   }
 
-  forget(task: TaskId): void {
+  clear(task: TaskId): void {
     this.#wrongSizeSince.delete(task);
   }
 
   /** Whether the leader should move the task now. */
-  isDue(task: TaskId, { electorate, forced }: Generation, now: MonoMs): boolean {
-    const staying = this.#membership.staying();
-    if (staying.length === 0 || !isOffAim(electorate, staying)) return false;
-    if ((forced && staying.length > 1) || electorate.some((peer) => this.#membership.isLeaving(peer))) return true;
+  isMoveDue(task: TaskId, { electorate, forced }: Generation, now: MonoMs): boolean {
+    const availablePeers = this.#membership.electorCandidates();
+    if (availablePeers.length === 0 || !needsReconfiguration(electorate, availablePeers)) return false;
+    if ((forced && availablePeers.length > 1) || electorate.some((peer) => this.#membership.isLeaving(peer)))
+      return true;
     const since = this.#wrongSizeSince.get(task);
     return (
       (since !== undefined && now - since >= this.#timing.healAfterMs) ||
@@ -49,30 +50,31 @@ export class Healing {
   }
 
   /**
-   * Whether this peer, the survivor of two electors, takes the task over: it cannot reach a majority alone. One that is
-   * only unreachable may still work on the task. One that has ended does not, but is often started again at once.
+   * Whether this peer, as the survivor of two electors, may take over the task without a majority. An unreachable
+   * elector may still be working, so it gets `healAfterMs`. An elector whose process has exited is not working but
+   * often restarts immediately, so it gets `restartMs`.
    */
   mayTakeOver({ electorate }: Generation, self: PeerId, now: MonoMs): boolean {
     if (electorate.length !== 2 || !electorate.includes(self) || this.#membership.isLeaving(self)) return false;
     const { healAfterMs, restartMs } = this.#timing;
     const isGone = (peer: PeerId): boolean =>
-      this.#membership.goneForMs(peer, now) >= (this.#membership.hasEnded(peer) ? restartMs : healAfterMs);
+      this.#membership.goneForMs(peer, now) >= (this.#membership.hasExited(peer) ? restartMs : healAfterMs);
     return electorate.some((peer) => peer !== self && isGone(peer));
   }
 
-  /** Whether a majority can still seal this generation, and there is a peer to take the task. */
+  /** Whether a majority is up to seal this generation, and some peer can take over the task. */
   canMove({ electorate }: Generation): boolean {
-    const up = electorate.filter((peer) => this.#membership.isUp(peer)).length;
-    return up >= majorityOf(electorate.length) && this.#membership.staying().length > 0;
+    const upCount = electorate.filter((peer) => this.#membership.isUp(peer)).length;
+    return upCount >= majorityOf(electorate.length) && this.#membership.electorCandidates().length > 0;
   }
 
-  /** The next generation, agreed on by a majority of this one. */
+  /** Returns the next generation for a regular move, which a majority of the current electors must seal. */
   successor(task: Task, { number, electorate }: Generation): Generation {
-    const next = nextElectorate(electorate, this.#membership.staying(), task.body.nonce);
-    return { number: number + 1, id: this.#newId(), electorate: next, forced: false };
+    const nextElectors = nextElectorate(electorate, this.#membership.electorCandidates(), task.body.nonce);
+    return { number: number + 1, id: this.#newId(), electorate: nextElectors, forced: false };
   }
 
-  /** The next generation without a majority of the last one. The task may fork. */
+  /** Returns a next generation that needs no majority of the current electors. The task may fork. */
   forcedSuccessor({ number }: Pick<Generation, 'number'>, electorate: readonly PeerId[]): Generation {
     return { number: number + 1, id: this.#newId(), electorate, forced: true };
   }

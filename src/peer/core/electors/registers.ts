@@ -1,6 +1,6 @@
 import {
   type AcceptorState,
-  newAcceptor,
+  initialAcceptorState,
   onAccept,
   onPrepare,
   onRelease,
@@ -11,37 +11,38 @@ import { compareGenerations, type Generation, generationOf, originId } from '../
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { initialState, type TaskState } from '../../../protocol/state.ts';
-import { isAlive } from '../../../protocol/summary.ts';
+import { hasHadLeader } from '../../../protocol/summary.ts';
 import type { GenerationId, Now, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { DurableRecord, Stored } from '../step/stored.ts';
+import type { DurableRecord, StoredState } from '../step/stored.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 
-/** The register of one generation, as one of its electors stores it. */
+/** One generation's register, as stored by one of its electors. */
 export interface Register {
   readonly task: TaskId;
   readonly generation: Generation;
-  /** M3: the state it was installed with. The first generation starts with the initial state. */
+  /** M3: the state that the register was installed with. For the first generation, this is `initialState`. */
   readonly initial: TaskState;
   acceptor: AcceptorState;
 }
 
-/** The newest value known for a register, whether or not it was ever committed. */
+/** The newest known value of a register, committed or not. */
 export interface RegisterValue {
   readonly version: Version | null;
   readonly state: TaskState;
 }
 
 /**
- * This peer's registers, by task and generation: the elector's side of the election (A1 to A4).
+ * This peer's registers, by task and generation: the acceptor side of the election (A1 to A4).
  *
- * A5 Only the electors of a generation use its register, each with its own ballots. Any other `prepare`, `accept` or
- *    `release` is ignored. An `install` may come from any peer, since a person can adopt a task on any peer, and a new
- *    elector does not know who led before.
- * M3 An elector of a later generation has no register, and so answers nothing, until it has durably installed the
- *    sealed value. Once a task is known to live in a later generation, an elector of an earlier one keeps its seal,
- *    stops voting, and answers with the task's new generation.
+ * A5: Only a generation's electors may use its register, each with its own ballots. Any other `prepare`, `accept` or
+ * `release` is ignored. An `install` may come from any peer, because a user can adopt a task on any peer and a new
+ * elector does not know the previous leader.
+ *
+ * M3: An elector of a later generation has no register, and answers nothing, until it has durably installed the sealed
+ * value. Once a later generation is known to be active, an elector of an earlier generation keeps its seal, stops
+ * voting, and answers with the task's new generation.
  */
 export class Registers {
   readonly #config: CoreConfig;
@@ -49,7 +50,7 @@ export class Registers {
   /** Sorted by generation, earliest first. */
   readonly #registers = new Map<TaskId, readonly Register[]>();
 
-  constructor(config: CoreConfig, catalogue: Catalogue, stored: Pick<Stored, 'registers'>, now: Now) {
+  constructor(config: CoreConfig, catalogue: Catalogue, stored: Pick<StoredState, 'registers'>, now: Now) {
     this.#config = config;
     this.#catalogue = catalogue;
     for (const { task: id, register } of stored.registers) {
@@ -66,40 +67,42 @@ export class Registers {
   }
 
   /**
-   * The register in use: that of the generation known to be alive, otherwise the latest one that this peer is an
-   * elector of.
+   * Returns the register of the generation that is known to be active, or else the latest register that this peer has.
    */
   current(task: TaskId): Register | undefined {
     const stamp = this.#catalogue.get(task)?.stamp ?? null;
-    const living = stamp !== null && isAlive(stamp) ? this.at(task, stamp.generation.id) : undefined;
-    return living ?? this.#registers.get(task)?.at(-1);
+    const activeRegister = stamp !== null && hasHadLeader(stamp) ? this.get(task, stamp.generation.id) : undefined;
+    return activeRegister ?? this.#registers.get(task)?.at(-1);
   }
 
-  at(task: TaskId, generation: GenerationId): Register | undefined {
+  get(task: TaskId, generation: GenerationId): Register | undefined {
     return this.#registers.get(task)?.find((register) => register.generation.id === generation);
   }
 
   /**
-   * Creates the register if the task's record names this peer as an elector. Returns true if it is new. `lazily`: no
-   * other peer relies on it before the first vote.
+   * Creates the register if the task's record names this peer as an elector. Returns true if it is new. Persist
+   * `lazily` only if no other peer relies on the register before the first vote.
    */
-  open(task: Task, step: Step, how: 'durably' | 'lazily' = 'durably'): boolean {
+  open(task: Task, step: Step, persistence: 'durably' | 'lazily' = 'durably'): boolean {
     if (this.#registers.has(task.id) || !task.body.electorate.includes(this.#config.self)) return false;
     const generation = generationOf(task, initialState);
-    const register = { task: task.id, generation, initial: initialState, acceptor: newAcceptor };
+    const register = { task: task.id, generation, initial: initialState, acceptor: initialAcceptorState };
     this.#add(register);
-    if (how === 'lazily') step.persistLazily(recordOf(register));
-    else step.persist(recordOf(register));
+    if (persistence === 'lazily') step.persistLazily(toDurableRecord(register));
+    else step.persist(toDurableRecord(register));
     return true;
   }
 
-  /** M3: durable before this elector answers anything in that generation. Returns true if the register is new. */
+  /**
+   * Creates a register for a later generation. M3: it is durable before this elector answers anything. Returns true if
+   * it is new.
+   */
   install(task: Task, initial: TaskState, step: Step): boolean {
     const generation = generationOf(task, initial);
-    if (this.at(task.id, generation.id) !== undefined) return false;
-    const register = { task: task.id, generation, initial, acceptor: newAcceptor };
+    if (this.get(task.id, generation.id) !== undefined) return false;
+    const register = { task: task.id, generation, initial, acceptor: initialAcceptorState };
     this.#add(register);
-    step.persist(recordOf(register));
+    step.persist(toDurableRecord(register));
     return true;
   }
 
@@ -111,74 +114,77 @@ export class Registers {
   }
 
   /**
-   * Whether the task has moved on: to a later generation of which this peer is an elector, or to one that is known to
-   * have had a leader.
+   * Whether a later generation has replaced this register: either one in which this peer is an elector, or one that is
+   * known to have had a leader.
    */
-  isOver({ task, generation }: Register): boolean {
+  isSuperseded({ task, generation }: Register): boolean {
     if (this.current(task)?.generation.id !== generation.id) return true;
     const stamp = this.#catalogue.get(task)?.stamp ?? null;
     if (stamp === null || stamp.generation.id === generation.id) return false;
-    return isAlive(stamp) && (stamp.ended > 0 || stamp.generation.number >= generation.number);
+    return hasHadLeader(stamp) && (stamp.ended > 0 || stamp.generation.number >= generation.number);
   }
 
-  /** What this peer knows of the register's value, by its own vote or from a leader's announcement. */
+  /** Returns the register's newest known value, from this peer's own vote or from a leader's announcement. */
   read(register: Register): RegisterValue {
     const { accepted } = register.acceptor;
-    const voted: RegisterValue =
+    const votedValue: RegisterValue =
       accepted === null
         ? { version: null, state: register.initial }
         : { version: accepted.valueVersion, state: accepted.value };
     const entry = this.#catalogue.get(register.task);
     const stamp = entry?.stamp ?? null;
-    if (entry === undefined || stamp === null || stamp.generation.id !== register.generation.id) return voted;
-    const isTold = voted.version === null || compareVersions(stamp.version, voted.version) > 0;
-    return isTold ? { version: stamp.version, state: entry.state } : voted;
+    if (entry === undefined || stamp === null || stamp.generation.id !== register.generation.id) return votedValue;
+    const isAnnouncedNewer = votedValue.version === null || compareVersions(stamp.version, votedValue.version) > 0;
+    return isAnnouncedNewer ? { version: stamp.version, state: entry.state } : votedValue;
   }
 
   /** Returns true if the ballot was promised. */
   onPrepare(from: PeerId, message: MessageOf<'prepare'>, step: Step): boolean {
-    const register = this.#asked(from, message, step);
+    const register = this.#resolveRegister(from, message, step);
     if (register === null) return false;
     const { state, reply, durable } = onPrepare(register.acceptor, message, step.monoMs);
-    this.#become(register, state, durable, step);
+    this.#updateAcceptor(register, state, durable, step);
     step.send(from, reply);
     return reply.type === 'promise';
   }
 
   /** Returns true if the version is new. */
   onAccept(from: PeerId, message: MessageOf<'accept'>, step: Step): boolean {
-    const register = this.#asked(from, message, step);
+    const register = this.#resolveRegister(from, message, step);
     if (register === null) return false;
     const { electorLeaseMs } = this.#config.timing;
     const { state, reply, durable } = onAccept(register.acceptor, message, step.monoMs, electorLeaseMs);
     const isNew = state !== register.acceptor;
-    this.#become(register, state, durable, step);
+    this.#updateAcceptor(register, state, durable, step);
     step.send(from, reply);
     return isNew;
   }
 
   /** Returns true if the sender was allowed to release the lease. */
   onRelease(from: PeerId, { task, generation, ballot }: MessageOf<'release'>): boolean {
-    const register = this.at(task, generation);
+    const register = this.get(task, generation);
     if (register === undefined || !mayUse(register, from, ballot)) return false;
     register.acceptor = onRelease(register.acceptor, ballot);
     return true;
   }
 
-  /** Tells a peer that asked in an old generation where the task is now. */
-  tellNews(to: PeerId, task: TaskId, step: Step): void {
+  /** Sends the task's current summary, for example to a peer that still addresses an old generation. */
+  sendSummary(to: PeerId, task: TaskId, step: Step): void {
     const summary = this.#catalogue.summaryOf(task);
     if (summary !== null) step.send(to, { type: 'summary', summary });
   }
 
-  /** An elector that lacks the task or its generation asks for it. The sender tries again once the elector has it. */
-  #asked(from: PeerId, message: MessageOf<'prepare' | 'accept'>, step: Step): Register | null {
+  /**
+   * Returns the register that a `prepare` or `accept` may use, or null. If the task or its generation is missing here,
+   * requests it. The sender retries once this elector has it.
+   */
+  #resolveRegister(from: PeerId, message: MessageOf<'prepare' | 'accept'>, step: Step): Register | null {
     const { task, generation } = message;
-    const register = this.at(task, generation);
+    const register = this.get(task, generation);
     if (register !== undefined) {
       if (!mayUse(register, from, message.type === 'prepare' ? message.ballot : message.version.ballot)) return null;
-      if (!this.isOver(register)) return register;
-      this.tellNews(from, task, step);
+      if (!this.isSuperseded(register)) return register;
+      this.sendSummary(from, task, step);
     } else if (this.#catalogue.get(task) === undefined) {
       this.#catalogue.requestRecord(from, task, step);
     } else if (generation !== originId) {
@@ -188,22 +194,22 @@ export class Registers {
   }
 
   #add(register: Register): void {
-    const others = this.#registers.get(register.task) ?? [];
-    const all = [...others, register].sort((a, b) => compareGenerations(a.generation, b.generation));
-    this.#registers.set(register.task, all);
+    const existing = this.#registers.get(register.task) ?? [];
+    const sorted = [...existing, register].sort((a, b) => compareGenerations(a.generation, b.generation));
+    this.#registers.set(register.task, sorted);
   }
 
-  #become(register: Register, state: AcceptorState, durable: boolean, step: Step): void {
+  #updateAcceptor(register: Register, state: AcceptorState, durable: boolean, step: Step): void {
     register.acceptor = state;
-    if (durable) step.persist(recordOf(register));
+    if (durable) step.persist(toDurableRecord(register));
   }
 }
 
-function recordOf({ task, generation, initial, acceptor: { promised, accepted } }: Register): DurableRecord {
+function toDurableRecord({ task, generation, initial, acceptor: { promised, accepted } }: Register): DurableRecord {
   const register = { initial: generation.id === originId ? null : initial, promised, accepted };
   return { kind: 'register', task, register };
 }
 
-/** A5. */
+/** A5: the sender must be an elector and must use its own ballot. */
 const mayUse = ({ generation }: Register, from: PeerId, ballot: Ballot): boolean =>
   ballot.peer === from && generation.electorate.includes(from);

@@ -5,48 +5,52 @@ import { isTerminal } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, StoryEvent, Summary } from '../../../protocol/summary.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { Parts } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/parts.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
 
-type StoryFacts = Pick<StoryEvent, 'attempt' | 'declined'>;
+type StoryDetails = Pick<StoryEvent, 'attempt' | 'declined'>;
 
-/** The peers in `direct` get it directly even if the others get it by gossip. */
+/** Broadcasts a task summary. The peers in `direct` get a direct message even if the others get it by gossip. */
 export function announce(membership: Membership, summary: Summary, direct: readonly PeerId[], step: Step): void {
-  const message = { type: 'summary', summary: { ...summary, state: membership.forOlderPeers(summary.state) } } as const;
+  const message = {
+    type: 'summary',
+    summary: { ...summary, state: membership.downgradeForOldPeers(summary.state) },
+  } as const;
   step.sendAll(direct, message);
   step.broadcast(message, direct);
 }
 
 /**
- * What a leader tells everybody: the state at every commit, the story since the last summary, and progress at an
- * interval.
+ * A leader's broadcasts: the state after each commit, the task history ("story") since the last summary, and throttled
+ * progress.
  */
 export class Announcer {
   readonly #task: Task;
-  readonly #parts: Parts;
+  readonly #deps: ElectorDeps;
   #story: StoryEvent[] = [];
-  #progressTold: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
-  /** The answers of the last auction, shown to people. Empty once they have been told. */
+  #lastSentProgress: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
+  /** The answers of the last auction, for display. Cleared once they have been sent in a summary. */
   answers: readonly RankedAnswer[] = [];
 
-  constructor(task: Task, parts: Parts) {
+  constructor(task: Task, deps: ElectorDeps) {
     this.#task = task;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  /** Adds an event to the story. It goes out with the next summary. */
-  note(event: string, detail: string, step: Step, facts: StoryFacts = {}): void {
-    const { self } = this.#parts.config;
-    this.#story.push({ at: step.wallMs, by: self, event, detail: detail.slice(0, Limits.reason), ...facts });
+  /** Adds an event to the task's history. The event is sent with the next summary. */
+  recordEvent(event: string, detail: string, step: Step, details: StoryDetails = {}): void {
+    const { self } = this.#deps.config;
+    this.#story.push({ at: step.wallMs, by: self, event, detail: detail.slice(0, Limits.reason), ...details });
   }
 
   /**
-   * If every peer has the same circle, the electors get only the version: they have accepted the state. If the leader is
-   * about to release its lease, it tells them directly in any case, so that none of them tries to lead needlessly.
+   * Broadcasts the committed state. In a fully connected mesh, the electors get only the version, because they have
+   * already accepted the state. A leader that is about to release its lease always messages the electors directly, so
+   * that none campaigns needlessly.
    */
-  summarise(committed: Committed, stalled: Summary['stalled'], step: Step): void {
-    const { config, catalogue, membership } = this.#parts;
+  broadcastSummary(committed: Committed, stalled: Summary['stalled'], step: Step): void {
+    const { config, catalogue, membership } = this.#deps;
     const electors = generationOf(this.#task, committed.value).electorate.filter((peer) => peer !== config.self);
     const hasEnded = isTerminal(committed.value);
     const summary: Summary = {
@@ -60,28 +64,30 @@ export class Announcer {
     };
     this.#story = [];
     this.answers = [];
-    catalogue.learn(summary, step);
-    if (!membership.isComplete) return announce(membership, summary, stalled === null ? [] : electors, step);
-    const { state: _, ...remarks } = summary;
-    step.sendAll(electors, { type: 'committed', ...remarks });
+    catalogue.applySummary(summary, step);
+    if (!membership.isFullyConnected) return announce(membership, summary, stalled === null ? [] : electors, step);
+    const { state: _, ...summaryWithoutState } = summary;
+    step.sendAll(electors, { type: 'committed', ...summaryWithoutState });
     step.broadcast({ type: 'summary', summary }, electors);
   }
 
-  /** A heartbeat repeats what the last one said, so a line that comes too soon after another goes out with a later one. */
+  /**
+   * Records progress and broadcasts it, throttled. A skipped update is not lost, because the next heartbeat repeats it.
+   */
   progress(attempt: number, progress: Progress, step: Step): void {
-    const { catalogue, config } = this.#parts;
-    catalogue.progress(this.#task.id, attempt, progress, step);
+    const { catalogue, config } = this.#deps;
+    catalogue.updateProgress(this.#task.id, attempt, progress, step);
     const isLatest = catalogue.get(this.#task.id)?.progress?.at === progress.at;
-    const told = this.#progressTold;
-    const isDue = told === null || step.monoMs - told.atMs >= config.timing.progressEveryMs;
-    if (!isDue || !isLatest || told?.progress.at === progress.at) return;
-    this.#progressTold = { progress, atMs: step.monoMs };
+    const lastSent = this.#lastSentProgress;
+    const isDue = lastSent === null || step.monoMs - lastSent.atMs >= config.timing.progressIntervalMs;
+    if (!isDue || !isLatest || lastSent?.progress.at === progress.at) return;
+    this.#lastSentProgress = { progress, atMs: step.monoMs };
     step.broadcast({ type: 'progress', task: this.#task.id, attempt, progress });
   }
 
-  /** `alpha bid 0.91, beta bid 0.85` */
+  /** Formats the bids as `alpha bid 0.91, beta bid 0.85`. */
   describeBids(): string {
-    const nameOf = (peer: PeerId): string => this.#parts.membership.nameOf(peer);
+    const nameOf = (peer: PeerId): string => this.#deps.membership.nameOf(peer);
     return this.answers
       .flatMap(({ peer, answer }) => (answer.type === 'bid' ? [`${nameOf(peer)} bid ${answer.score.toFixed(2)}`] : []))
       .join(', ');

@@ -1,9 +1,9 @@
 import { rankBids } from '../../../election/placement.ts';
-import type { Answer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/bids.ts';
 import type { RankedAnswer } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
-import type { KeptAnswer } from '../electors/seats.ts';
+import type { BufferedAnswer } from '../electors/seats.ts';
 
 /** The bidding for one attempt, from the call for bids to the assignment. */
 export interface Auction {
@@ -16,35 +16,36 @@ export type AuctionDecision =
   | { readonly type: 'wait'; readonly forMs: number }
   | { readonly type: 'stall' };
 
-/** The answers that apply to an auction: those to its call or to a later one, from reachable peers. */
-export function countedAnswers(
-  answers: ReadonlyMap<PeerId, KeptAnswer>,
+/** Returns the answers that count in an auction: those from reachable peers, for this attempt or a later attempt. */
+export function eligibleAnswers(
+  answers: ReadonlyMap<PeerId, BufferedAnswer>,
   attempt: number,
   reachable: readonly PeerId[],
-): ReadonlyMap<PeerId, Answer> {
-  const counted = new Map<PeerId, Answer>();
+): ReadonlyMap<PeerId, BidAnswer> {
+  const eligible = new Map<PeerId, BidAnswer>();
   for (const peer of reachable) {
-    const kept = answers.get(peer);
-    if (kept !== undefined && kept.attempt >= attempt) counted.set(peer, kept.answer);
+    const buffered = answers.get(peer);
+    if (buffered !== undefined && buffered.attempt >= attempt) eligible.set(peer, buffered.answer);
   }
-  return counted;
+  return eligible;
 }
 
-/** Everything that decides an open auction. */
+/** All inputs to the decision of an open auction. */
 export interface AuctionState {
   readonly auction: Auction;
-  readonly answers: ReadonlyMap<PeerId, Answer>;
+  readonly answers: ReadonlyMap<PeerId, BidAnswer>;
   readonly live: readonly PeerId[];
-  /** Peers whose attempts at this task have failed. */
+  /** Peers that have already failed an attempt at this task. */
   readonly hasFailed: ReadonlySet<PeerId>;
   readonly tieBreak: string;
   readonly leader: PeerId;
 }
 
 /**
- * The auction closes when every live peer has answered, or at the end of the bid window if there is at least one bid.
+ * Decides an auction. It closes when every live peer has answered, or at the end of the bid window if there is at least
+ * one bid.
  */
-export function decide(
+export function decideAuction(
   { auction, answers, live, hasFailed, tieBreak, leader }: AuctionState,
   now: MonoMs,
   { bidWindowMs, stallMs }: Timing,
@@ -59,8 +60,8 @@ export function decide(
   return { type: 'stall' };
 }
 
-/** For the story: first the bids, best first, then the peers that declined. */
-export function rankedAnswers({ answers, tieBreak, hasFailed, leader }: AuctionState, max: number): RankedAnswer[] {
+/** Orders the answers for display: bids first, from best to worst, then declines. */
+export function rankAnswers({ answers, tieBreak, hasFailed, leader }: AuctionState, max: number): RankedAnswer[] {
   const ranked = rankBids(answers, tieBreak, hasFailed, leader);
   const bids = ranked.map(({ peer, bid }): RankedAnswer => ({ peer, answer: bid }));
   const declines = [...answers].flatMap(([peer, answer]) => (answer.type === 'decline' ? [{ peer, answer }] : []));

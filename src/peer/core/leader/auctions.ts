@@ -1,17 +1,17 @@
 import { groupDeclines } from '../../../election/placement.ts';
-import type { Answer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/bids.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
 import { type AttemptRecord, assign, type TaskState } from '../../../protocol/state.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';
-import { type Auction, type AuctionDecision, countedAnswers, decide, rankedAnswers } from './auction.ts';
+import { type Auction, type AuctionDecision, decideAuction, eligibleAnswers, rankAnswers } from './auction.ts';
 import type { StateTransition, Tenure } from './tenure.ts';
 
-/** The auctions of one leadership, one at a time: asks the peers, collects their answers, and assigns the attempt. */
+/** Runs a leader's auctions, one at a time: calls for bids, collects the answers and assigns the attempt. */
 export class Auctions {
   readonly #tenure: Tenure;
-  #assigned: number | null = null;
+  #assignedAttempt: number | null = null;
   #auction: (Auction & { readonly called: boolean }) | null = null;
 
   constructor(tenure: Tenure) {
@@ -26,83 +26,86 @@ export class Auctions {
     this.#auction = null;
   }
 
-  /** Whether this leader has assigned the attempt itself, rather than found it under way. */
+  /** Whether this leader assigned the attempt itself, rather than inheriting it from an earlier leader. */
   hasAssigned(attempt: number): boolean {
-    return this.#assigned === attempt;
+    return this.#assignedAttempt === attempt;
   }
 
   /**
-   * Whether this peer has assigned the attempt and not told the worker yet. A leader may lose its lease before it learns
-   * that its assignment is committed. If it leads again, it tells the worker then. No other leader may do so: a worker
-   * that has restarted would begin the attempt a second time.
+   * Resumes an assignment that this peer wrote but never sent to the worker, and returns true if there is one. A leader
+   * may lose its lease before it learns that its assignment is committed, and then sends it when it leads again. No
+   * other leader may send it: a restarted worker would start the attempt twice.
    */
-  takesUp(attempt: number): boolean {
+  resumeUnsentAssignment(attempt: number): boolean {
     const { seat, state } = this.#tenure;
-    const { untold } = seat;
-    const isUntold = state.attempts.some(
+    const { unsentAssignment } = seat;
+    const isUnsent = state.attempts.some(
       ({ number, worker, startedAt }) =>
-        number === attempt && worker === untold?.worker && startedAt === untold.startedAt,
+        number === attempt && worker === unsentAssignment?.worker && startedAt === unsentAssignment.startedAt,
     );
-    if (isUntold) this.#assigned = attempt;
-    return isUntold;
+    if (isUnsent) this.#assignedAttempt = attempt;
+    return isUnsent;
   }
 
   /**
-   * Assigns the next attempt: open → assigned, or lapsed → assigned to the next worker, in a single write. Until that
-   * write, the old worker may return. `end` ends the lapsed attempt.
+   * Assigns the next attempt in a single write: open → assigned, or lapsed → assigned to the next worker. Until that
+   * write, the old worker may still return. `endLapsed` is the transition that ends the lapsed attempt.
    */
-  place(end: StateTransition | null, step: Step): void {
+  place(endLapsed: StateTransition | null, step: Step): void {
     const { announcer, timer } = this.#tenure;
     const { decision, answers } = this.#decide(this.#tenure.state, step);
     switch (decision.type) {
       case 'wait':
         return timer.setAfter(decision.forMs, step);
       case 'stall': {
-        if (end !== null) return this.#tenure.write(end, step);
-        const declined = this.#declined(answers);
-        announcer.note('stalled', '', step, { declined });
-        return this.#tenure.retire(declined, step);
+        if (endLapsed !== null) return this.#tenure.write(endLapsed, step);
+        const declined = this.#groupDeclines(answers);
+        announcer.recordEvent('stalled', '', step, { declined });
+        return this.#tenure.releaseStalled(declined, step);
       }
       case 'choose':
-        this.#noteChoice(this.#tenure.state.attemptsStarted + 1, decision.worker, answers, step);
-        return this.#tenure.write((last) => assign(end?.(last) ?? last, decision.worker, step.wallMs), step);
+        this.#recordAssignment(this.#tenure.state.attemptsStarted + 1, decision.worker, answers, step);
+        return this.#tenure.write(
+          (previous) => assign(endLapsed?.(previous) ?? previous, decision.worker, step.wallMs),
+          step,
+        );
     }
   }
 
   /**
-   * Assigns a new task in the same write that wins its lease, if every peer has answered its announcement. Null: some
-   * may still answer within `leftMs`.
+   * Assigns a new task in the same write that wins its lease, if every peer has answered its announcement. Returns null
+   * to keep waiting for answers, for up to `remainingMs`.
    */
-  placeFirst(initial: TaskState, leftMs: number, step: Step): TaskState | null {
-    if (leftMs <= 0 || initial.attemptsStarted > 0 || !this.#isAnnounced(1, step)) return initial;
+  placeFirst(initial: TaskState, remainingMs: number, step: Step): TaskState | null {
+    if (remainingMs <= 0 || initial.attemptsStarted > 0 || !this.#isJustAnnounced(1, step)) return initial;
     const { decision, answers } = this.#decide(initial, step);
     if (decision.type === 'choose') {
-      this.#noteChoice(1, decision.worker, answers, step);
+      this.#recordAssignment(1, decision.worker, answers, step);
       return assign(initial, decision.worker, step.wallMs);
     }
-    this.#tenure.timer.setAfter(leftMs, step);
+    this.#tenure.timer.setAfter(remainingMs, step);
     return null;
   }
 
-  #noteChoice(attempt: number, worker: PeerId, answers: ReadonlyMap<PeerId, Answer>, step: Step): void {
+  #recordAssignment(attempt: number, worker: PeerId, answers: ReadonlyMap<PeerId, BidAnswer>, step: Step): void {
     const { announcer } = this.#tenure;
-    const detail = `attempt ${attempt} to ${this.#tenure.name(worker)}; ${announcer.describeBids()}`;
-    announcer.note('assigned', detail, step, { attempt, declined: this.#declined(answers) });
-    this.#assigned = attempt;
-    this.#tenure.seat.untold = { worker, startedAt: step.wallMs };
+    const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}; ${announcer.describeBids()}`;
+    announcer.recordEvent('assigned', detail, step, { attempt, declined: this.#groupDeclines(answers) });
+    this.#assignedAttempt = attempt;
+    this.#tenure.seat.unsentAssignment = { worker, startedAt: step.wallMs };
   }
 
-  /** Decides what to do about the next attempt now. The first call opens its auction. */
+  /** Evaluates the auction for the next attempt, and opens it on the first call. */
   #decide(
     { attemptsStarted, attempts }: TaskState,
     step: Step,
-  ): { readonly decision: AuctionDecision; readonly answers: ReadonlyMap<PeerId, Answer> } {
+  ): { readonly decision: AuctionDecision; readonly answers: ReadonlyMap<PeerId, BidAnswer> } {
     const attempt = attemptsStarted + 1;
-    const { seat, task, announcer, parts } = this.#tenure;
-    const { config, membership } = parts;
+    const { seat, task, announcer, deps } = this.#tenure;
+    const { config, membership } = deps;
     const auction = this.#auction?.attempt === attempt ? this.#auction : this.#open(attempt, step);
-    const reachable = membership.live().filter((peer) => membership.isUp(peer));
-    const answers = countedAnswers(seat.answers, attempt, reachable);
+    const reachable = membership.livePeers().filter((peer) => membership.isUp(peer));
+    const answers = eligibleAnswers(seat.answers, attempt, reachable);
     const auctionState = {
       auction,
       answers,
@@ -111,42 +114,45 @@ export class Auctions {
       tieBreak: task,
       leader: config.self,
     };
-    const decision = decide(auctionState, step.monoMs, config.timing);
-    if (decision.type !== 'wait') announcer.answers = rankedAnswers(auctionState, Limits.bidsPerStory);
-    // The announcement may have been lost. Ask again before the auction ends without an answer.
-    const isQuiet = decision.type === 'wait' && step.monoMs - auction.startedAt >= config.timing.bidWindowMs;
-    if (isQuiet && !auction.called) this.#call(auction, step);
+    const decision = decideAuction(auctionState, step.monoMs, config.timing);
+    if (decision.type !== 'wait') announcer.answers = rankAnswers(auctionState, Limits.bidsPerStory);
+    // The announcement may have been lost. Send an explicit call for bids before the auction ends without an answer.
+    const isOverdue = decision.type === 'wait' && step.monoMs - auction.startedAt >= config.timing.bidWindowMs;
+    if (isOverdue && !auction.called) this.#callForBids(auction, step);
     return { decision, answers };
   }
 
-  #declined(answers: ReadonlyMap<PeerId, Answer>): DeclineGroup[] {
+  #groupDeclines(answers: ReadonlyMap<PeerId, BidAnswer>): DeclineGroup[] {
     return groupDeclines(
       [...answers].flatMap(([peer, answer]) =>
-        answer.type === 'decline' ? [{ name: this.#tenure.name(peer), decline: answer }] : [],
+        answer.type === 'decline' ? [{ name: this.#tenure.nameOf(peer), decline: answer }] : [],
       ),
     );
   }
 
-  /** A new task's announcement doubles as the call for its first attempt. Every other attempt needs a call. */
+  /**
+   * A new task's announcement is also the call for bids for its first attempt. Every other attempt needs an explicit
+   * call.
+   */
   #open(attempt: number, step: Step): Auction & { readonly called: boolean } {
     const auction = { attempt, startedAt: step.monoMs, called: false };
     this.#auction = auction;
-    return this.#isAnnounced(attempt, step) ? auction : this.#call(auction, step);
+    return this.#isJustAnnounced(attempt, step) ? auction : this.#callForBids(auction, step);
   }
 
-  #isAnnounced(attempt: number, step: Step): boolean {
-    const { seat, parts } = this.#tenure;
+  #isJustAnnounced(attempt: number, step: Step): boolean {
+    const { seat, deps } = this.#tenure;
     const { announcedAt } = seat;
-    return attempt === 1 && announcedAt !== null && step.monoMs - announcedAt < parts.config.timing.bidWindowMs;
+    return attempt === 1 && announcedAt !== null && step.monoMs - announcedAt < deps.config.timing.bidWindowMs;
   }
 
-  #call(auction: Auction, step: Step): Auction & { readonly called: boolean } {
-    const called = { ...auction, called: true };
-    this.#auction = called;
-    const { task, ballot, parts } = this.#tenure;
+  #callForBids(auction: Auction, step: Step): Auction & { readonly called: boolean } {
+    const calledAuction = { ...auction, called: true };
+    this.#auction = calledAuction;
+    const { task, ballot, deps } = this.#tenure;
     const message = { type: 'call', task, attempt: auction.attempt, ballot } as const;
-    step.sendAll([...parts.membership.neighbours(), parts.config.self], message);
-    return called;
+    step.sendAll([...deps.membership.neighbours(), deps.config.self], message);
+    return calledAuction;
   }
 }
 

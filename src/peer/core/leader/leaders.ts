@@ -1,10 +1,10 @@
-import { type FirstValue, Proposer, type ProposerEvent } from '../../../election/proposer.ts';
-import { type Ballot, sameBallot } from '../../../protocol/ballot.ts';
+import { type FirstValueFactory, Proposer, type ProposerEvent } from '../../../election/proposer.ts';
+import { type Ballot, isSameBallot } from '../../../protocol/ballot.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { succeed, type TaskState } from '../../../protocol/state.ts';
+import { enterGeneration, type TaskState } from '../../../protocol/state.ts';
 import type { MonoMs, Now, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Moves } from '../electors/moves.ts';
-import type { Parts } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/parts.ts';
 import type { Register } from '../electors/registers.ts';
 import type { Seats } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
@@ -12,58 +12,61 @@ import { Leadership } from './leadership.ts';
 
 interface Candidacy {
   readonly proposer: Proposer;
-  /** For the present ballot. It begins once the lease is won. */
+  /** The leadership for the current ballot. It becomes active once the lease is won. */
   leadership: Leadership | null;
-  /** When the present ballot began. */
+  /** When the current ballot started. */
   since: MonoMs;
 }
 
-/** A first value may take this share of a ballot's time. The rest must be enough for the electors' answers. */
-const firstValueShare = 0.25;
+/**
+ * Fraction of the ballot timeout that may be spent waiting for bids for the first value. The remainder must cover the
+ * electors' replies.
+ */
+const firstValueTimeFraction = 0.25;
 
-/** The messages that a worker sends to the leader. */
-export type ToLeader = MessageOf<'heartbeat' | 'publish-request' | 'outcome'>;
+export type WorkerToLeaderMessage = MessageOf<'heartbeat' | 'publish-request' | 'outcome'>;
 
 /**
- * The tasks that this peer leads or tries to lead. It asks for a lease when it is its turn as an elector, renews it,
- * and passes messages to the leadership while it holds the lease. It checks P4 before every handler.
+ * Manages the tasks that this peer leads or campaigns for. Requests the lease when it is this elector's turn, renews
+ * it, and forwards messages to the `Leadership` while the lease is held. Checks the lease (P4) before every handler.
  */
 export class Leaders {
-  readonly #parts: Parts;
+  readonly #deps: ElectorDeps;
   readonly #seats: Seats;
   readonly #moves: Moves;
   readonly #candidacies = new Map<TaskId, Candidacy>();
-  #draining = false;
+  #isDraining = false;
 
-  constructor(parts: Parts, seats: Seats, moves: Moves) {
-    this.#parts = parts;
+  constructor(deps: ElectorDeps, seats: Seats, moves: Moves) {
+    this.#deps = deps;
     this.#seats = seats;
     this.#moves = moves;
   }
 
   /** Whether this peer holds the task's lease now (P4). */
-  leads(task: TaskId, now: Now): boolean {
+  isLeaderOf(task: TaskId, now: Now): boolean {
     return this.#candidacies.get(task)?.proposer.isLeader(now) === true;
   }
 
-  /** Called when it is this elector's turn (P1). */
+  /** Starts a ballot for the task's lease (P1). Called when it is this elector's turn. */
   campaign(task: TaskId, step: Step): void {
-    const register = this.#parts.registers.current(task);
-    if (register === undefined || this.#draining) return;
-    const next = register.acceptor.accepted?.value.moved ?? null;
-    // All that is left to do, and the next electors may be off for days.
-    if (next !== null && this.#moves.isOffering(task, next.id)) return;
-    const candidacy = this.#candidacyFor(register, step);
+    const register = this.#deps.registers.current(task);
+    if (register === undefined || this.#isDraining) return;
+    const nextGeneration = register.acceptor.accepted?.value.moved ?? null;
+    // The register is sealed and this peer is already installing its successor. A ballot would add nothing, and the
+    // next electors may be offline for days.
+    if (nextGeneration !== null && this.#moves.isInstalling(task, nextGeneration.id)) return;
+    const candidacy = this.#getOrCreateCandidacy(register, step);
     if (!candidacy.proposer.idle) return;
     const { promised, lease } = register.acceptor;
-    candidacy.proposer.noteNumber(Math.max(promised?.number ?? 0, lease?.ballot.number ?? 0));
+    candidacy.proposer.observeBallotNumber(Math.max(promised?.number ?? 0, lease?.ballot.number ?? 0));
     for (const { to, message } of candidacy.proposer.prepare(step.now)) step.send(to, message);
     const { ballot } = candidacy.proposer;
     const seat = this.#seats.get(task);
     if (ballot === null) return;
-    candidacy.leadership = seat === undefined ? null : new Leadership(ballot, seat, candidacy.proposer, this.#parts);
+    candidacy.leadership = seat === undefined ? null : new Leadership(ballot, seat, candidacy.proposer, this.#deps);
     candidacy.since = step.monoMs;
-    step.setTimer({ type: 'ballot', task, ballot }, this.#seats.ballotMs(task));
+    step.setTimer({ type: 'ballot', task, ballot }, this.#seats.ballotTimeoutMs(task));
   }
 
   onElection(
@@ -91,9 +94,11 @@ export class Leaders {
     }
   }
 
-  /** A peer that does not lead says so, and the worker keeps looking for the leader. */
-  onWorkerMessage(from: PeerId, message: ToLeader, step: Step): void {
-    const leadership = this.#leading(message.task, step);
+  /**
+   * If this peer is not the leader, it answers a heartbeat with `unknown`, and the worker keeps looking for the leader.
+   */
+  onWorkerMessage(from: PeerId, message: WorkerToLeaderMessage, step: Step): void {
+    const leadership = this.#activeLeadership(message.task, step);
     if (leadership !== null) {
       switch (message.type) {
         case 'heartbeat':
@@ -110,84 +115,87 @@ export class Leaders {
   }
 
   /**
-   * Something has changed that affects a leadership's decisions: an answer, a cancel request, a task with the same key,
-   * or which peers are up.
+   * Re-evaluates a task after a relevant change: a new bid, a cancel request, a task with the same key, or a peer going
+   * up or down.
    */
-  consider(task: TaskId, step: Step): void {
+  reevaluate(task: TaskId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (candidacy === undefined) return;
     const { proposer, leadership } = candidacy;
     if (proposer.isLeader(step.now)) leadership?.drive(step);
-    else this.#onEvent(task, candidacy, proposer.open(step.now, this.#firstValue(task, candidacy, step)), step);
+    else
+      this.#onEvent(task, candidacy, proposer.tryStartAccept(step.now, this.#firstValue(task, candidacy, step)), step);
   }
 
-  considerAll(step: Step): void {
-    for (const task of this.#candidacies.keys()) this.consider(task, step);
+  reevaluateAll(step: Step): void {
+    for (const task of this.#candidacies.keys()) this.reevaluate(task, step);
   }
 
   onPeerGone(peer: PeerId, reason: string, step: Step): void {
-    for (const task of this.#candidacies.keys()) this.#leading(task, step)?.onPeerGone(peer, reason, step);
+    for (const task of this.#candidacies.keys()) this.#activeLeadership(task, step)?.onPeerGone(peer, reason, step);
   }
 
-  /** An elector has received the record that it lacked. Sends it again what it could not answer. */
+  /** Resends the pending election messages to an elector that has now received the task's record. */
   onElectorReady(task: TaskId, elector: PeerId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (candidacy === undefined) return;
-    for (const { to, message } of candidacy.proposer.pending()) if (to === elector) step.send(to, message);
+    for (const { to, message } of candidacy.proposer.pendingMessages()) if (to === elector) step.send(to, message);
   }
 
   onBallotTimer(task: TaskId, ballot: Ballot, step: Step): void {
     const candidacy = this.#candidacies.get(task);
-    if (!isAt(candidacy, ballot) || !candidacy.proposer.isWaiting) return;
-    this.#lost(task, candidacy, step);
+    if (!hasBallot(candidacy, ballot) || !candidacy.proposer.isWaiting) return;
+    this.#onBallotLost(task, candidacy, step);
   }
 
   onRenewTimer(task: TaskId, ballot: Ballot, step: Step): void {
     const candidacy = this.#candidacies.get(task);
-    if (!isAt(candidacy, ballot) || candidacy.leadership === null || candidacy.proposer.isWaiting) return;
-    if (!candidacy.proposer.isLeader(step.now)) return this.#lost(task, candidacy, step);
+    if (!hasBallot(candidacy, ballot) || candidacy.leadership === null || candidacy.proposer.isWaiting) return;
+    if (!candidacy.proposer.isLeader(step.now)) return this.#onBallotLost(task, candidacy, step);
     for (const { to, message } of candidacy.proposer.renew(step.now)) step.send(to, message);
-    step.setTimer({ type: 'renew', task, ballot }, this.#parts.config.timing.renewEveryMs);
+    step.setTimer({ type: 'renew', task, ballot }, this.#deps.config.timing.renewIntervalMs);
   }
 
   onLeaderTimer(task: TaskId, ballot: Ballot, step: Step): void {
     const candidacy = this.#candidacies.get(task);
-    if (!isAt(candidacy, ballot)) return;
+    if (!hasBallot(candidacy, ballot)) return;
     candidacy.leadership?.onTimer();
-    this.consider(task, step);
+    this.reevaluate(task, step);
   }
 
-  /** The clocks cannot be trusted after a sleep, so every lease is dropped before anything else is handled. */
-  dropAll(step: Step): void {
-    for (const [task, candidacy] of this.#candidacies) if (!candidacy.proposer.idle) this.#lost(task, candidacy, step);
+  /** Drops every lease. Must run first after a system sleep, because the clocks cannot be trusted then. */
+  dropAllLeases(step: Step): void {
+    for (const [task, candidacy] of this.#candidacies)
+      if (!candidacy.proposer.idle) this.#onBallotLost(task, candidacy, step);
   }
 
-  /** Stops leading. The elector next in rank takes over at once. */
+  /** Stops leading all tasks. The next elector in rank takes over immediately. */
   drain(step: Step): void {
-    this.#draining = true;
+    this.#isDraining = true;
     for (const { leadership, proposer } of this.#candidacies.values()) {
       if (leadership !== null && proposer.isLeader(step.now)) leadership.handOver(step);
     }
     this.#candidacies.clear();
   }
 
-  /** The task may have moved to another generation, which ends this peer's candidacy in the old one. */
-  onNews(task: TaskId, step: Step): void {
+  /** Ends this peer's candidacy if the task has moved to another generation. */
+  onTaskUpdated(task: TaskId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (candidacy === undefined) return;
-    const register = this.#parts.registers.at(task, candidacy.proposer.register.generation);
-    if (register !== undefined && this.#parts.registers.isOver(register)) this.#giveUp(task, candidacy, step);
+    const register = this.#deps.registers.get(task, candidacy.proposer.register.generation);
+    if (register !== undefined && this.#deps.registers.isSuperseded(register))
+      this.#endCandidacy(task, candidacy, step);
   }
 
   /** leading | candidate → gone: the task has ended. */
-  forget(task: TaskId, step: Step): void {
+  onTaskEnded(task: TaskId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
-    if (candidacy !== undefined) this.#giveUp(task, candidacy, step);
+    if (candidacy !== undefined) this.#endCandidacy(task, candidacy, step);
   }
 
-  #firstValue(task: TaskId, { leadership, since }: Candidacy, step: Step): FirstValue {
-    const leftMs = since + firstValueShare * this.#seats.ballotMs(task) - step.monoMs;
-    return (initial) => (leadership === null ? initial : leadership.firstValue(initial, leftMs, step));
+  #firstValue(task: TaskId, { leadership, since }: Candidacy, step: Step): FirstValueFactory {
+    const remainingMs = since + firstValueTimeFraction * this.#seats.ballotTimeoutMs(task) - step.monoMs;
+    return (initial) => (leadership === null ? initial : leadership.firstValue(initial, remainingMs, step));
   }
 
   #onEvent(task: TaskId, candidacy: Candidacy, event: ProposerEvent, step: Step): void {
@@ -198,64 +206,64 @@ export class Leaders {
         for (const { to, message } of event.messages) step.send(to, message);
         return;
       case 'rejected':
-        return this.#lost(task, candidacy, step);
+        return this.#onBallotLost(task, candidacy, step);
       case 'sealed':
-        return this.#sealed(task, event.value, step);
+        return this.#onSealed(task, event.value, step);
       case 'committed':
-        if (event.won) this.#won(task, candidacy, step);
-        else candidacy.leadership?.committed(step);
+        if (event.won) this.#onLeaseWon(task, candidacy, step);
+        else candidacy.leadership?.onCommitted(step);
     }
   }
 
-  #won(task: TaskId, candidacy: Candidacy, step: Step): void {
+  #onLeaseWon(task: TaskId, candidacy: Candidacy, step: Step): void {
     const { proposer, leadership } = candidacy;
     const { ballot } = proposer;
     if (ballot === null || leadership === null) return;
     step.emit({ type: 'lease', task, change: 'won', ballot });
-    step.setTimer({ type: 'renew', task, ballot }, this.#parts.config.timing.renewEveryMs);
+    step.setTimer({ type: 'renew', task, ballot }, this.#deps.config.timing.renewIntervalMs);
     leadership.begin(step);
   }
 
   /** M2: the seal is committed, so the next electors may be installed. */
-  #sealed(id: TaskId, value: TaskState, step: Step): void {
+  #onSealed(id: TaskId, value: TaskState, step: Step): void {
     this.#candidacies.delete(id);
-    const entry = this.#parts.catalogue.get(id);
+    const entry = this.#deps.catalogue.get(id);
     if (entry === undefined || value.moved === null) return;
-    this.#moves.begin(entry.task, value.moved, succeed(value, value.moved), 'other PCs store it now', step);
+    this.#moves.begin(entry.task, value.moved, enterGeneration(value, value.moved), 'other PCs store it now', step);
   }
 
   /**
-   * leading | candidate → idle: tries again later if the task still needs a leader. Some electors may have counted the
-   * lease already, and without a release nobody could lead until it ends.
+   * leading | candidate → idle. Retries later if the task still needs a leader. Sends a release, because some electors
+   * may already have granted the lease, which would block every candidate until it expires.
    */
-  #lost(task: TaskId, candidacy: Candidacy, step: Step): void {
-    candidacy.leadership?.lose(step);
+  #onBallotLost(task: TaskId, candidacy: Candidacy, step: Step): void {
+    candidacy.leadership?.onLeaseLost(step);
     candidacy.leadership = null;
     for (const { to, message } of candidacy.proposer.release()) step.send(to, message);
     this.#seats.retryTurn(task, step);
   }
 
-  /** leading | candidate → gone: the register has moved on. */
-  #giveUp(task: TaskId, { leadership, proposer }: Candidacy, step: Step): void {
-    leadership?.lose(step);
+  /** leading | candidate → gone: the register is no longer in use. */
+  #endCandidacy(task: TaskId, { leadership, proposer }: Candidacy, step: Step): void {
+    leadership?.onLeaseLost(step);
     proposer.stepDown();
     this.#candidacies.delete(task);
   }
 
-  /** The leadership of a task, if its lease is held now (P4). */
-  #leading(task: TaskId, step: Step): Leadership | null {
+  /** Returns the task's leadership if this peer holds the lease now (P4), otherwise null. */
+  #activeLeadership(task: TaskId, step: Step): Leadership | null {
     const candidacy = this.#candidacies.get(task);
     return candidacy?.proposer.isLeader(step.now) ? candidacy.leadership : null;
   }
 
-  #candidacyFor({ task, generation, initial }: Register, step: Step): Candidacy {
-    const known = this.#candidacies.get(task);
-    if (known?.proposer.register.generation === generation.id) {
-      known.leadership = known.proposer.idle ? null : known.leadership;
-      return known;
+  #getOrCreateCandidacy({ task, generation, initial }: Register, step: Step): Candidacy {
+    const existing = this.#candidacies.get(task);
+    if (existing?.proposer.register.generation === generation.id) {
+      existing.leadership = existing.proposer.idle ? null : existing.leadership;
+      return existing;
     }
-    const { self, incarnation, timing } = this.#parts.config;
-    if (known !== undefined) this.#giveUp(task, known, step);
+    const { self, incarnation, timing } = this.#deps.config;
+    if (existing !== undefined) this.#endCandidacy(task, existing, step);
     const register = { task, generation: generation.id, electors: generation.electorate, initial };
     const proposer = new Proposer(register, { peer: self, incarnation }, timing.leaseMs);
     const candidacy: Candidacy = { proposer, leadership: null, since: step.monoMs };
@@ -264,7 +272,7 @@ export class Leaders {
   }
 }
 
-const isAt = (candidacy: Candidacy | undefined, ballot: Ballot): candidacy is Candidacy => {
-  const at = candidacy?.proposer.ballot ?? null;
-  return at !== null && sameBallot(at, ballot);
+const hasBallot = (candidacy: Candidacy | undefined, ballot: Ballot): candidacy is Candidacy => {
+  const current = candidacy?.proposer.ballot ?? null;
+  return current !== null && isSameBallot(current, ballot);
 };

@@ -5,37 +5,37 @@ import {
   type ActivePhase,
   activePhase,
   cancel,
-  giveUp,
+  failOpenTask,
+  isInUnknownPhase,
   isTerminal,
-  isWithNewer,
   outOfBudgetReason,
   type TaskState,
 } from '../../../protocol/state.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import type { Parts } from '../electors/parts.ts';
-import { answerCancels, type Seat, standing } from '../electors/seats.ts';
+import type { ElectorDeps } from '../electors/parts.ts';
+import { answerCancels, type Seat, unexpiredRequests } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import { Auctions } from './auctions.ts';
-import { takesNotes } from './notes.ts';
+import { tryWriteNote } from './notes.ts';
 import { Supervision } from './supervision.ts';
 import { Tenure } from './tenure.ts';
 
 /**
- * The leader of one task, for one ballot. It writes one change at a time. `drive` looks at the committed state and at
- * the messages since, and takes the next action, so every event handler can simply call it again.
+ * The leader of one task for one ballot. Writes one change at a time. `drive` derives the next action from the
+ * committed state and the messages received since, so every event handler can simply call it again.
  */
 export class Leadership {
   readonly #proposer: Proposer;
-  readonly #parts: Parts;
+  readonly #deps: ElectorDeps;
   readonly #tenure: Tenure;
   readonly #auctions: Auctions;
   readonly #supervision: Supervision;
-  #carriedOut: Version | null = null;
+  #appliedVersion: Version | null = null;
 
-  constructor(ballot: Ballot, seat: Seat, proposer: Proposer, parts: Parts) {
+  constructor(ballot: Ballot, seat: Seat, proposer: Proposer, deps: ElectorDeps) {
     this.#proposer = proposer;
-    this.#parts = parts;
-    this.#tenure = new Tenure(ballot, seat, proposer, parts);
+    this.#deps = deps;
+    this.#tenure = new Tenure(ballot, seat, proposer, deps);
     this.#auctions = new Auctions(this.#tenure);
     this.#supervision = new Supervision(this.#tenure, this.#auctions);
   }
@@ -44,44 +44,48 @@ export class Leadership {
     return this.#tenure.ballot;
   }
 
-  /** Before the lease is won: what to write first to a register that has no value yet. Null: see `placeFirst`. */
-  firstValue(initial: TaskState, leftMs: number, step: Step): TaskState | null {
-    const { catalogue, config } = this.#parts;
-    const isRival = catalogue.winnerOver(this.#tenure.task, step, config.timing) !== null;
-    return isRival ? initial : this.#auctions.placeFirst(initial, leftMs, step);
+  /**
+   * Returns the value to write to an empty register while winning the lease. Returns null to keep waiting for bids (see
+   * `Auctions.placeFirst`).
+   */
+  firstValue(initial: TaskState, remainingMs: number, step: Step): TaskState | null {
+    const { catalogue, config } = this.#deps;
+    const isDuplicate = catalogue.findWinnerOver(this.#tenure.task, step, config.timing) !== null;
+    return isDuplicate ? initial : this.#auctions.placeFirst(initial, remainingMs, step);
   }
 
   /**
-   * The lease has been won. If an attempt is under way, its worker is asked to report, and keeps the attempt if it
-   * answers.
+   * Called when the lease is won. If an attempt is running, asks its worker to report. The worker keeps the attempt if
+   * it answers.
    */
   begin(step: Step): void {
     const { active, announcer } = this.#tenure;
-    if (active !== null && !this.#auctions.takesUp(active.attempt)) this.#supervision.inherit(active, step);
-    announcer.note('leader', `${this.#tenure.name(this.#parts.config.self)} is now the leader`, step);
-    this.committed(step);
+    if (active !== null && !this.#auctions.resumeUnsentAssignment(active.attempt))
+      this.#supervision.inherit(active, step);
+    announcer.recordEvent('leader', `${this.#tenure.nameOf(this.#deps.config.self)} is now the leader`, step);
+    this.onCommitted(step);
   }
 
-  /** A majority has acknowledged the last version sent, so it is final and may be announced. */
-  committed(step: Step): void {
+  /** Called when a majority has acknowledged the last version sent. That version is final and may be announced. */
+  onCommitted(step: Step): void {
     const { committed } = this.#proposer;
-    if (committed === null || compareMaybeVersions(committed.valueVersion, this.#carriedOut) === 0) return;
-    this.#carriedOut = committed.valueVersion;
-    this.#carryOut(committed.value, step);
+    if (committed === null || compareMaybeVersions(committed.valueVersion, this.#appliedVersion) === 0) return;
+    this.#appliedVersion = committed.valueVersion;
+    this.#applyCommitted(committed.value, step);
     const { generation, attemptsStarted } = committed.value;
-    const isNews = attemptsStarted > 0 || generation !== null;
-    if (isNews && !isTerminal(committed.value)) this.#tenure.summarise(null, step);
+    const shouldAnnounce = attemptsStarted > 0 || generation !== null;
+    if (shouldAnnounce && !isTerminal(committed.value)) this.#tenure.broadcastSummary(null, step);
     this.drive(step);
   }
 
   /**
-   * If a worker that leads its own task dies, the next attempt must wait until the lease expires. So a leader that has
-   * assigned the task to itself hands the lease to another elector, if there is one, as soon as the attempt runs. A
-   * leader that found the attempt already under way keeps the lease: no other elector could take it.
+   * Whether this leader assigned the task to itself and another elector can take the lease. The leader then hands over
+   * the lease as soon as the attempt runs: if a PC that both leads and works dies, the next attempt must wait for the
+   * lease to expire. A leader that inherited its own attempt keeps the lease, because no other elector could take it.
    */
-  #hasAssignedItself(): boolean {
+  #shouldHandOverLease(): boolean {
     const { active } = this.#tenure;
-    const { config, membership } = this.#parts;
+    const { config, membership } = this.#deps;
     const { self } = config;
     if (active?.name !== 'assigned' || active.worker !== self || !this.#auctions.hasAssigned(active.attempt))
       return false;
@@ -90,19 +94,19 @@ export class Leadership {
     );
   }
 
-  /** Takes the next action, if there is one. Called after every event that could lead to one. */
+  /** Takes the next action, if any. Called after every event that could enable an action. */
   drive(step: Step): void {
-    if (!this.#proposer.isLeader(step.now) || this.#proposer.writing || this.#proposer.committed === null) return;
+    if (!this.#proposer.isLeader(step.now) || this.#proposer.isWriting || this.#proposer.committed === null) return;
     const state = this.#proposer.committed.value;
     if (isTerminal(state)) return this.#tenure.end(step);
-    if (isWithNewer(state)) return this.#tenure.handOver(step);
+    if (isInUnknownPhase(state)) return this.#tenure.handOver(step);
     const active = activePhase(state);
-    if (active !== null && this.#supervision.writesReports(state, active, step)) return;
-    if (this.#cancels(state, step)) return;
-    if (takesNotes(this.#tenure, state, this.#supervision.heard, step)) return;
+    if (active !== null && this.#supervision.tryWriteReports(state, active, step)) return;
+    if (this.#tryCancel(state, step)) return;
+    if (tryWriteNote(this.#tenure, state, this.#supervision.acknowledgedNoteKeys, step)) return;
     if (this.#mustMove(active, step)) return this.#move(step);
     if (active !== null) return this.#supervision.check(state, active, step);
-    if (this.#givesUp(state, step)) return;
+    if (this.#tryFailOverBudget(state, step)) return;
     this.#auctions.place(null, step);
   }
 
@@ -112,7 +116,7 @@ export class Leadership {
 
   onHeartbeat(from: PeerId, message: MessageOf<'heartbeat'>, step: Step): void {
     this.#supervision.onHeartbeat(from, message, step);
-    if (!this.#proposer.writing && this.#hasAssignedItself()) return this.#tenure.handOver(step);
+    if (!this.#proposer.isWriting && this.#shouldHandOverLease()) return this.#tenure.handOver(step);
     this.drive(step);
   }
 
@@ -125,7 +129,7 @@ export class Leadership {
   }
 
   onPeerGone(peer: PeerId, reason: string, step: Step): void {
-    this.#supervision.onGone(peer, reason);
+    this.#supervision.onPeerGone(peer, reason);
     this.drive(step);
   }
 
@@ -133,16 +137,16 @@ export class Leadership {
     this.#tenure.handOver(step);
   }
 
-  /** Does nothing if the lease was never won. */
-  lose(step: Step): void {
-    if (this.#carriedOut !== null) this.#tenure.lose(step);
+  /** Reports the loss of the lease. Does nothing if the lease was never won. */
+  onLeaseLost(step: Step): void {
+    if (this.#appliedVersion !== null) this.#tenure.onLeaseLost(step);
   }
 
-  /** Does once what a newly committed state requires of the leader. */
-  #carryOut(state: TaskState, step: Step): void {
+  /** Performs the side effects of a newly committed state. Called once per version. */
+  #applyCommitted(state: TaskState, step: Step): void {
     const active = activePhase(state);
-    if (active?.name === 'assigned') this.#supervision.assigned(active, state, step);
-    if (active === null) this.#supervision.settled(state, step);
+    if (active?.name === 'assigned') this.#supervision.sendAssignment(active, state, step);
+    if (active === null) this.#supervision.acknowledgeOutcome(state, step);
     if (!isTerminal(state)) return;
     const isCancelled = state.phase.name === 'cancelled';
     const worker = state.attempts.at(-1)?.worker;
@@ -151,44 +155,47 @@ export class Leadership {
   }
 
   /**
-   * open | assigned → cancelled because a person asked for it or because another task has the same key. Returns true if
-   * a write was started.
+   * open | assigned → cancelled, on a user's request or because another task has the same key. Returns true if a write
+   * was started.
    */
-  #cancels(state: TaskState, step: Step): boolean {
+  #tryCancel(state: TaskState, step: Step): boolean {
     const { task, seat, announcer } = this.#tenure;
-    const { catalogue, config } = this.#parts;
-    const winner = catalogue.winnerOver(task, step, config.timing);
+    const { catalogue, config } = this.#deps;
+    const winner = catalogue.findWinnerOver(task, step, config.timing);
     const isPublishing = state.phase.name === 'publishing';
     if (isPublishing) answerCancels(seat, 'publishing', step);
-    const [first] = standing(seat.cancels, step.monoMs, config.timing);
-    if (isPublishing || (winner === null && first === undefined)) return false;
-    const reason = winner === null ? (first?.reason ?? '') : `duplicate of task ${winner.slice(0, 8)}`;
-    announcer.note('cancelled', reason, step);
+    const [cancelRequest] = unexpiredRequests(seat.cancels, step.monoMs, config.timing);
+    if (isPublishing || (winner === null && cancelRequest === undefined)) return false;
+    const reason = winner === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${winner.slice(0, 8)}`;
+    announcer.recordEvent('cancelled', reason, step);
     const costUsd = this.#supervision.reportedCostUsd();
-    this.#tenure.write((last) => cancel(last, reason, winner, step.wallMs, costUsd), step);
+    this.#tenure.write((previous) => cancel(previous, reason, winner, step.wallMs, costUsd), step);
     return true;
   }
 
-  /** The grant of a lost worker must expire first: after a move, the next leader would start that wait again. */
+  /**
+   * Waits until a lost worker's publish grant has expired: after a move, the next leader would have to restart that
+   * wait.
+   */
   #mustMove(active: ActivePhase | null, step: Step): boolean {
-    if (active?.name === 'publishing' && this.#supervision.isLost(step.monoMs)) return false;
+    if (active?.name === 'publishing' && this.#supervision.isWorkerLost(step.monoMs)) return false;
     const { task, generation } = this.#tenure;
-    return this.#parts.healing.isDue(task, generation, step.monoMs);
+    return this.#deps.healing.isMoveDue(task, generation, step.monoMs);
   }
 
-  /** → sealed, so that the task moves to other electors. */
+  /** Seals the register, so that the task moves to other electors. */
   #move(step: Step): void {
     const { seat, generation } = this.#tenure;
-    this.#tenure.seal(this.#parts.healing.successor(seat.task, generation), step);
+    this.#tenure.seal(this.#deps.healing.successor(seat.task, generation), step);
   }
 
-  /** open → failed when the budget does not allow another attempt. Returns true if so. */
-  #givesUp(state: TaskState, step: Step): boolean {
+  /** open → failed if the budget does not allow another attempt. Returns true if a write was started. */
+  #tryFailOverBudget(state: TaskState, step: Step): boolean {
     const { seat, announcer } = this.#tenure;
     const reason = outOfBudgetReason(state, seat.task.body);
     if (reason === null) return false;
-    announcer.note('failed', reason, step);
-    this.#tenure.write((last) => giveUp(last, reason, step.wallMs), step);
+    announcer.recordEvent('failed', reason, step);
+    this.#tenure.write((previous) => failOpenTask(previous, reason, step.wallMs), step);
     return true;
   }
 }

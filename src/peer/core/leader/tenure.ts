@@ -2,35 +2,35 @@ import type { Proposer } from '../../../election/proposer.ts';
 import type { Ballot } from '../../../protocol/ballot.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
 import { type Generation, generationOf } from '../../../protocol/generation.ts';
-import { type ActivePhase, activePhase, seal, type TaskState, withoutWords } from '../../../protocol/state.ts';
+import { type ActivePhase, activePhase, seal, stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import type { Summary } from '../../../protocol/summary.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
-import type { Parts } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/parts.ts';
 import type { Seat } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import { Announcer } from './announcer.ts';
 import { SingleTimer } from './single-timer.ts';
 
-export type StateTransition = (last: TaskState) => TaskState;
+export type StateTransition = (previous: TaskState) => TaskState;
 
 /**
- * One lease of one task: the leader reads and writes the register through it, and ends the lease here. The other parts
- * of the leadership decide what to write.
+ * One lease on one task. The leader reads and writes the register, and ends the lease, through this class.
+ * `Leadership`, `Auctions` and `Supervision` decide what to write.
  */
 export class Tenure {
   readonly ballot: Ballot;
   readonly seat: Seat;
-  readonly parts: Parts;
+  readonly deps: ElectorDeps;
   readonly announcer: Announcer;
   readonly timer: SingleTimer;
   readonly #proposer: Proposer;
   #hasEnded = false;
 
-  constructor(ballot: Ballot, seat: Seat, proposer: Proposer, parts: Parts) {
+  constructor(ballot: Ballot, seat: Seat, proposer: Proposer, deps: ElectorDeps) {
     this.ballot = ballot;
     this.seat = seat;
-    this.parts = parts;
-    this.announcer = new Announcer(seat.task, parts);
+    this.deps = deps;
+    this.announcer = new Announcer(seat.task, deps);
     this.timer = new SingleTimer({ type: 'leader', task: seat.task.id, ballot });
     this.#proposer = proposer;
   }
@@ -39,7 +39,7 @@ export class Tenure {
     return this.seat.task.id;
   }
 
-  /** The last state sent. This leader cannot take it back, committed or not. */
+  /** The last state sent to the electors. Committed or not, this leader cannot revoke it. */
   get state(): TaskState {
     return this.#proposer.latest;
   }
@@ -53,28 +53,26 @@ export class Tenure {
   }
 
   get isWriting(): boolean {
-    return this.#proposer.writing;
+    return this.#proposer.isWriting;
   }
 
-  /**
-   * Whether this is the attempt under way. Any other has ended, or belongs to another copy of the task after a fork.
-   */
+  /** Whether this is the running attempt. Any other attempt has ended, or belongs to another fork of the task. */
   isCurrent(worker: PeerId, attempt: number): boolean {
     const { active } = this;
     return active?.worker === worker && active.attempt === attempt;
   }
 
-  name(peer: PeerId): string {
-    return this.parts.membership.nameOf(peer);
+  nameOf(peer: PeerId): string {
+    return this.deps.membership.nameOf(peer);
   }
 
   write(change: StateTransition, step: Step): void {
     for (const { to, message } of this.#proposer.write(change, step.now)) step.send(to, message);
   }
 
-  summarise(stalled: Summary['stalled'], step: Step): void {
+  broadcastSummary(stalled: Summary['stalled'], step: Step): void {
     const { committed } = this.#proposer;
-    if (committed !== null) this.announcer.summarise(committed, stalled, step);
+    if (committed !== null) this.announcer.broadcastSummary(committed, stalled, step);
   }
 
   answerStale(to: PeerId, attempt: number, step: Step): void {
@@ -83,42 +81,42 @@ export class Tenure {
 
   // ── the end of the lease ───────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The task has ended, so nobody needs the lease any more. It runs out by itself. */
+  /** Announces the task's end and steps down. Nobody waits for the lease, so it expires without a release. */
   end(step: Step): void {
-    this.summarise(null, step);
+    this.broadcastSummary(null, step);
     this.#proposer.stepDown();
-    this.#ended('released', step);
+    this.#markEnded('released', step);
   }
 
-  /** Nothing can be done for now: sends the electors the current state in the same frame as the release. */
-  retire(stalled: DeclineGroup[], step: Step): void {
-    this.summarise(stalled, step);
+  /** Releases the lease of a stalled task. The electors receive the current state in the same frame as the release. */
+  releaseStalled(stalled: DeclineGroup[], step: Step): void {
+    this.broadcastSummary(stalled, step);
     this.handOver(step);
   }
 
   /**
-   * Releases the lease while the task continues or waits. Another elector takes it at once if the task needs a leader.
+   * Releases the lease of a task that has not ended. Another elector takes it immediately if the task needs a leader.
    */
   handOver(step: Step): void {
     for (const { to, message } of this.#proposer.release()) step.send(to, message);
-    this.#ended('released', step);
+    this.#markEnded('released', step);
   }
 
-  /** M1: → sealed. This peer stops leading before it sends the seal. `Leaders` handles the rest. */
+  /** Seals the register. M1: this peer stops leading before it sends the seal. `Leaders` completes the move. */
   seal(next: Generation, step: Step): void {
-    const takeNotes = this.parts.membership.takeNotes(next.electorate);
-    const messages = this.#proposer.seal((state) => seal(takeNotes ? state : withoutWords(state), next), step.now);
-    this.#ended('sealed', step);
+    const supportsNotes = this.deps.membership.allSupportNotes(next.electorate);
+    const messages = this.#proposer.seal((state) => seal(supportsNotes ? state : stripNoteText(state), next), step.now);
+    this.#markEnded('sealed', step);
     for (const { to, message } of messages) step.send(to, message);
-    step.setTimer({ type: 'ballot', task: this.task, ballot: this.ballot }, this.parts.config.timing.ballotMs);
+    step.setTimer({ type: 'ballot', task: this.task, ballot: this.ballot }, this.deps.config.timing.ballotMs);
   }
 
-  /** The lease was lost. A lease that was already sealed or released does not count as lost. */
-  lose(step: Step): void {
-    if (!this.#hasEnded) this.#ended('lost', step);
+  /** Reports the lease as lost, unless it was already sealed or released. */
+  onLeaseLost(step: Step): void {
+    if (!this.#hasEnded) this.#markEnded('lost', step);
   }
 
-  #ended(change: 'lost' | 'released' | 'sealed', step: Step): void {
+  #markEnded(change: 'lost' | 'released' | 'sealed', step: Step): void {
     this.#hasEnded = true;
     step.emit({ type: 'lease', task: this.task, change, ballot: this.ballot });
   }

@@ -1,88 +1,96 @@
 import type { Advert } from '../../../protocol/mesh/hello.ts';
-import { byText, type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { keepNewest } from '../../../protocol/values/keep-newest.ts';
+import { compareStrings, type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { setBounded } from '../../../protocol/values/keep-newest.ts';
 import type { Step } from '../step/step.ts';
-import type { Stored, StoredPeer } from '../step/stored.ts';
+import type { StoredPeer, StoredState } from '../step/stored.ts';
 
-/** More than any mesh has at once. Containers that join with a new identity each time add up over the years. */
-const peersKept = 1_000;
+/**
+ * More than any mesh has at one time. A limit is needed because containers that join with a new identity each time add
+ * up over the years.
+ */
+const maxKnownPeers = 1_000;
 
-/** Who was not heard for this long is no longer counted as a member. */
-const memberMs = 30 * 24 * 3_600_000;
+/** `versions` omits peers that have not been seen for this duration. */
+const versionTtlMs = 30 * 24 * 3_600_000;
 const dayMs = 24 * 3_600_000;
-/** Who was not heard for this long has to be invited again after a change of the key. */
-const yearMs = 365 * dayMs;
-const mostMembers = 200;
+/** A peer that has not been seen for this duration must be invited again after the mesh key changes. */
+const membershipTtlMs = 365 * dayMs;
+const maxMembers = 200;
 
 interface KnownPeer extends Omit<StoredPeer, 'peer'> {
-  /** Whether it can store notes. Not on disk: a peer may have had another version before. */
-  readonly takesNotes?: boolean;
+  /**
+   * Whether the peer can store notes. Not persisted, because the peer may run a different version by the next start.
+   */
+  readonly supportsNotes?: boolean;
 }
 
 /**
- * The names and addresses of all peers ever met: people refer to a PC by name even when it is off, and the next start
- * dials these addresses. The peer that was silent longest is forgotten first. A restart resets that order to the order
- * of ids.
+ * Persistent names and addresses of all peers ever met. Users refer to a PC by name even while it is offline, and the
+ * next start dials these addresses. The least recently seen peer is evicted first. After a restart, the eviction order
+ * falls back to id order.
  */
 export class KnownPeers {
-  /** In the order of the last advert, latest last. Peers not heard since the start come first, by id. */
-  readonly #met: Map<PeerId, KnownPeer>;
+  /** Ordered by last advert, most recent last. Peers not seen since this peer started come first, by id. */
+  readonly #peers: Map<PeerId, KnownPeer>;
 
-  constructor({ peers }: Pick<Stored, 'peers'>) {
-    this.#met = new Map(peers.map(({ peer, ...known }) => [peer, known]));
+  constructor({ peers }: Pick<StoredState, 'peers'>) {
+    this.#peers = new Map(peers.map(({ peer, ...fields }) => [peer, fields]));
   }
 
   get size(): number {
-    return this.#met.size;
+    return this.#peers.size;
   }
 
   nameOf(peer: PeerId): string | undefined {
-    return this.#met.get(peer)?.name;
+    return this.#peers.get(peer)?.name;
   }
 
-  takesNotes(peer: PeerId): boolean {
-    return this.#met.get(peer)?.takesNotes === true;
+  supportsNotes(peer: PeerId): boolean {
+    return this.#peers.get(peer)?.supportsNotes === true;
   }
 
   /** Sorted by id. */
   names(): readonly (readonly [PeerId, string])[] {
-    return [...this.#met].map(([peer, { name }]) => [peer, name] as const).sort(([a], [b]) => byText(a, b));
+    return [...this.#peers].map(([peer, { name }]) => [peer, name] as const).sort(([a], [b]) => compareStrings(a, b));
   }
 
-  /** The version of each other member, whether it is there or not, sorted by id. */
+  /** Returns the version of every other peer seen in the last 30 days, online or not, sorted by id. */
   versions(now: WallMs): readonly (readonly [PeerId, string])[] {
-    return [...this.#met]
+    return [...this.#peers]
       .flatMap(([peer, { version, heardAt = 0 }]) =>
-        version === undefined || now - heardAt >= memberMs ? [] : [[peer, version] as const],
+        version === undefined || now - heardAt >= versionTtlMs ? [] : [[peer, version] as const],
       )
-      .sort(([a], [b]) => byText(a, b));
-  }
-
-  /** Those of the last year, or met by the first version, which did not note the day. Latest last. */
-  met(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
-    return [...this.#met]
-      .flatMap(([peer, { name, heardAt = now }]) => (now - heardAt < yearMs ? [{ peer, name }] : []))
-      .slice(-mostMembers);
+      .sort(([a], [b]) => compareStrings(a, b));
   }
 
   /**
-   * An unchanged advert is written again only on another day. A new peer is written at once: whoever removes a PC after
-   * a crash must know all the others, or it shuts them out too.
+   * Returns the peers seen in the last year, most recent last. Includes peers recorded by the first version, which
+   * stored no date.
+   */
+  recentlySeen(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
+    return [...this.#peers]
+      .flatMap(([peer, { name, heardAt = now }]) => (now - heardAt < membershipTtlMs ? [{ peer, name }] : []))
+      .slice(-maxMembers);
+  }
+
+  /**
+   * Records a peer's advert. An unchanged advert is persisted at most once a day. A new peer is persisted durably: a
+   * removal after a crash must know all other members, or it would lock them out too.
    */
   add({ peer, name, addresses, version, notes }: Advert, step: Step): void {
-    const before = this.#met.get(peer);
-    const known = { name, addresses, version, heardAt: wallMs(step.wallMs - (step.wallMs % dayMs)) };
-    const oldest = keepNewest(this.#met, peer, { ...known, takesNotes: notes === true }, peersKept);
-    if (addresses.length > 0 && !isSame(before, known)) {
-      const record = { kind: 'peer', peer, ...known } as const;
-      if (before === undefined) step.persist(record);
+    const previous = this.#peers.get(peer);
+    const fields = { name, addresses, version, heardAt: wallMs(step.wallMs - (step.wallMs % dayMs)) };
+    const evicted = setBounded(this.#peers, peer, { ...fields, supportsNotes: notes === true }, maxKnownPeers);
+    if (addresses.length > 0 && !isSameRecord(previous, fields)) {
+      const record = { kind: 'peer', peer, ...fields } as const;
+      if (previous === undefined) step.persist(record);
       else step.persistLazily(record);
     }
-    if (oldest !== undefined) step.persistLazily({ kind: 'forget-peer', peer: oldest[0] });
+    if (evicted !== undefined) step.persistLazily({ kind: 'forget-peer', peer: evicted[0] });
   }
 }
 
-const isSame = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
+const isSameRecord = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
   a !== undefined &&
   a.name === b.name &&
   a.version === b.version &&
@@ -90,10 +98,10 @@ const isSame = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
   a.addresses.length === b.addresses.length &&
   a.addresses.every((address, index) => address === b.addresses[index]);
 
-/** `vm` → `vm-2`, or the next free number. */
-export function freeName(name: string, taken: ReadonlySet<string>): string {
+/** Returns the name with the lowest free suffix: `vm` → `vm-2`, `vm-3`, … */
+export function findFreeName(name: string, usedNames: ReadonlySet<string>): string {
   const base = name.replace(/-\d+$/, '').slice(0, 90);
-  let number = 2;
-  while (taken.has(`${base}-${number}`)) number += 1;
-  return `${base}-${number}`;
+  let suffix = 2;
+  while (usedNames.has(`${base}-${suffix}`)) suffix += 1;
+  return `${base}-${suffix}`;
 }

@@ -1,28 +1,28 @@
-import { byText, type MonoMs, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings, type MonoMs, type PeerId } from '../../../protocol/values/ids.ts';
 
-/** Peers whose connection ended without a goodbye. Only people see this; no decision depends on it. */
+/** Peers that disconnected without a goodbye. For display only: no decision depends on this list. */
 export class LostPeers {
-  readonly #since = new Map<PeerId, MonoMs>();
-  readonly #shownMs: number;
+  readonly #lostAt = new Map<PeerId, MonoMs>();
+  readonly #retentionMs: number;
 
-  constructor(shownMs: number) {
-    this.#shownMs = shownMs;
+  constructor(retentionMs: number) {
+    this.#retentionMs = retentionMs;
   }
 
   add(peer: PeerId, now: MonoMs): void {
-    this.#since.set(peer, now);
+    this.#lostAt.set(peer, now);
   }
 
   delete(peer: PeerId): void {
-    this.#since.delete(peer);
+    this.#lostAt.delete(peer);
   }
 
   prune(now: MonoMs): void {
-    for (const [peer, since] of this.#since) if (now - since >= this.#shownMs) this.#since.delete(peer);
+    for (const [peer, lostAt] of this.#lostAt) if (now - lostAt >= this.#retentionMs) this.#lostAt.delete(peer);
   }
 
   /** Sorted by id. */
   all(): readonly (readonly [peer: PeerId, since: MonoMs])[] {
-    return [...this.#since].sort(([a], [b]) => byText(a, b));
+    return [...this.#lostAt].sort(([a], [b]) => compareStrings(a, b));
   }
 }

@@ -1,146 +1,176 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import type { Member, MeshKey } from '../../../protocol/mesh/member.ts';
-import { toBytes } from '../../../protocol/values/cbor.ts';
+import { encodeCbor } from '../../../protocol/values/cbor.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
-import { byText, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /**
- * The key of the mesh, and a remove-wins set of its members.
+ * The mesh key, and the members as a remove-wins set. Two lists merge by these rules:
  *
- * M1 A removal applies until an admission names it in `overrides`. So it wins over all that did not know of it.
- * M2 An admission that only one side has needs an author that the other side trusts: a member there, or one whom such a
- *    member has admitted. So whoever removes a PC also shuts out all that came through it and that it did not know.
- * M3 A removal is void if its author had been removed before, by the clocks of both.
+ * M1: A removal applies until an admission names it in `overrides`. It therefore wins over every concurrent admission.
+ *
+ * M2: An admission that only one side has needs an author that the other side trusts: one of its members, or a peer
+ * that such a member admitted. Removing a PC therefore also excludes the peers that it admitted without the remover's
+ * knowledge.
+ *
+ * M3: A removal is void if its author had already been removed, according to the timestamps of the two removals.
  */
 export interface MemberList {
   readonly key: MeshKey;
-  /** All admissions and removals. Those that decide come last, because older versions keep the last one of each peer. */
+  /**
+   * All admissions and removals. The effective entries come last, because older versions keep only the last entry per
+   * peer.
+   */
   readonly entries: readonly Member[];
-  /** The entry that decides about each peer. */
+  /** The effective entry of each peer. */
   readonly members: ReadonlyMap<PeerId, Member>;
 }
 
-export function listOf(key: MeshKey, given: readonly Member[]): MemberList {
-  const all = [...new Map(given.map((one) => [hashOf(one), one])).values()].sort(compareEntries);
+export function createMemberList(key: MeshKey, inputEntries: readonly Member[]): MemberList {
+  const sorted = [...new Map(inputEntries.map((entry) => [hashOf(entry), entry])).values()].sort(compareEntries);
   const members = new Map<PeerId, Member>();
-  for (const one of all) if (one.body.isMember) members.set(one.body.peer, one);
-  for (const one of all)
-    if (!one.body.isMember && !all.some((other) => overrides(other, one))) members.set(one.body.peer, one);
-  // Above the limit, an overridden removal must go before the admission that overrides it.
-  const rank = (one: Member): number => (members.get(one.body.peer) === one ? 2 : Number(one.body.isMember));
-  const entries = all.sort((a, b) => rank(a) - rank(b)).slice(-Limits.members);
-  return entries.length < all.length ? listOf(key, entries) : { key, entries, members };
+  for (const entry of sorted) if (entry.body.isMember) members.set(entry.body.peer, entry);
+  for (const entry of sorted)
+    if (!entry.body.isMember && !sorted.some((other) => overridesRemoval(other, entry)))
+      members.set(entry.body.peer, entry);
+  // When truncating to the limit, drop an overridden removal before the admission that overrides it.
+  const rank = (entry: Member): number => (members.get(entry.body.peer) === entry ? 2 : Number(entry.body.isMember));
+  const entries = sorted.sort((a, b) => rank(a) - rank(b)).slice(-Limits.members);
+  return entries.length < sorted.length ? createMemberList(key, entries) : { key, entries, members };
 }
 
-/** What an admission of this peer writes into `overrides`. */
-export const removalsOf = ({ entries }: MemberList, peer: PeerId): readonly string[] =>
+/** Returns the short hashes of a peer's removals, for the `overrides` field of its new admission. */
+export const removalHashesOf = ({ entries }: MemberList, peer: PeerId): readonly string[] =>
   entries
     .filter(({ body }) => body.peer === peer && !body.isMember)
     .slice(-Limits.overrides)
     .map(shortHashOf);
 
-/** M1. Admissions of older versions have no `overrides`, and override all removals with a lower count. */
-function overrides({ body }: Member, removal: Member): boolean {
+/**
+ * Whether the entry is an admission that overrides the removal (M1). Admissions from older versions have no `overrides`
+ * field, and override every removal with a lower count.
+ */
+function overridesRemoval({ body }: Member, removal: Member): boolean {
   if (!body.isMember || body.peer !== removal.body.peer) return false;
   return body.overrides?.includes(shortHashOf(removal)) ?? body.edit.count > removal.body.edit.count;
 }
 
-/** What two members know together. Returns `mine` if that is all. */
-export function merged(mine: MemberList, theirs: MemberList): MemberList {
-  const voided = voidEntries(mine, theirs);
-  const [ours, others] = [withoutVoid(mine, voided), withoutVoid(theirs, voided)];
-  const entries = [...accepted(ours, others, predecessorsIn(ours, others)), ...accepted(others, ours, [])];
-  const both = listOf(mine.key, entries);
-  const key = isBetterKey(theirs.key, mine.key, both) ? theirs.key : mine.key;
-  const isSame = key === mine.key && both.entries.map(hashOf).join() === mine.entries.map(hashOf).join();
-  return isSame ? mine : { ...both, key };
+/** Merges two members' lists. Returns `local` itself if nothing changed. */
+export function mergeMemberLists(local: MemberList, remote: MemberList): MemberList {
+  const voided = findVoidEntries(local, remote);
+  const [validLocal, validRemote] = [dropVoidRemovals(local, voided), dropVoidRemovals(remote, voided)];
+  const entries = [
+    ...acceptedEntries(validLocal, validRemote, peersWithoutAdmission(validLocal, validRemote)),
+    ...acceptedEntries(validRemote, validLocal, []),
+  ];
+  const combined = createMemberList(local.key, entries);
+  const key = isBetterKey(remote.key, local.key, combined) ? remote.key : local.key;
+  const isUnchanged = key === local.key && combined.entries.map(hashOf).join() === local.entries.map(hashOf).join();
+  return isUnchanged ? local : { ...combined, key };
 }
 
-/** M3: replays what only one side knows in the order of time, and finds what PCs have said after their removal. */
-function voidEntries(mine: MemberList, theirs: MemberList): ReadonlySet<Member> {
-  const outAt = new Map([mine, theirs].map((side) => [side, new Set<PeerId>()]));
-  const news = [...onlyIn(mine, theirs), ...onlyIn(theirs, mine)];
+/**
+ * M3: replays the entries that only one side has in time order, and returns those whose author had already been
+ * removed.
+ */
+function findVoidEntries(local: MemberList, remote: MemberList): ReadonlySet<Member> {
+  const removedAuthors = new Map([local, remote].map((side) => [side, new Set<PeerId>()]));
+  const unsharedEntries = [...onlyIn(local, remote), ...onlyIn(remote, local)];
   const voided = new Set<Member>();
-  for (const one of news.sort((a, b) => a.body.at - b.body.at || compareEntries(a, b))) {
-    const [side, other] = mine.entries.includes(one) ? [mine, theirs] : [theirs, mine];
-    const { peer, isMember, edit } = one.body;
-    if (outAt.get(side)?.has(edit.by)) {
-      voided.add(one);
-      if (isMember && !other.members.has(peer)) outAt.get(side)?.add(peer);
-    } else if (!isMember && side.members.get(peer)?.body.isMember === false) outAt.get(other)?.add(peer);
+  for (const entry of unsharedEntries.sort((a, b) => a.body.at - b.body.at || compareEntries(a, b))) {
+    const [side, other] = local.entries.includes(entry) ? [local, remote] : [remote, local];
+    const { peer, isMember, edit } = entry.body;
+    if (removedAuthors.get(side)?.has(edit.by)) {
+      voided.add(entry);
+      if (isMember && !other.members.has(peer)) removedAuthors.get(side)?.add(peer);
+    } else if (!isMember && side.members.get(peer)?.body.isMember === false) removedAuthors.get(other)?.add(peer);
   }
   return voided;
 }
 
-/** A side whose key comes from a PC that was removed by then has no say in who else is a member. */
-function withoutVoid(side: MemberList, voided: ReadonlySet<Member>): MemberList {
-  const own = side.entries.filter((one) => voided.has(one));
-  if (own.length === 0) return side;
-  const isMisled = own.some(({ body }) => body.edit.by === side.key.change?.edit.by);
-  // M2 decides about admissions, because a thief can forge a time.
-  const entries = side.entries.filter((one) => one.body.isMember || !voided.has(one));
-  return listOf(isMisled ? { ...side.key, change: null } : side.key, entries);
+/**
+ * Drops a side's void removals. If its key came from an already removed PC, treats the side as an open mesh, so that it
+ * cannot reject the other side's admissions.
+ */
+function dropVoidRemovals(side: MemberList, voided: ReadonlySet<Member>): MemberList {
+  const voidedHere = side.entries.filter((entry) => voided.has(entry));
+  if (voidedHere.length === 0) return side;
+  const hasVoidKey = voidedHere.some(({ body }) => body.edit.by === side.key.change?.edit.by);
+  // Keep void admissions and let M2 decide on them, because an attacker can forge a timestamp.
+  const entries = side.entries.filter((entry) => entry.body.isMember || !voided.has(entry));
+  return createMemberList(hasVoidKey ? { ...side.key, change: null } : side.key, entries);
 }
 
-/** M2: the entries of `side` that `other` accepts. `alsoTrusted` count as members there. */
-function accepted(side: MemberList, other: MemberList, alsoTrusted: readonly PeerId[]): readonly Member[] {
+/** M2: returns the entries of `side` that `other` accepts. The peers in `alsoTrusted` count as members of `other`. */
+function acceptedEntries(side: MemberList, other: MemberList, alsoTrusted: readonly PeerId[]): readonly Member[] {
   const admitted = new Set(alsoTrusted);
   const isTrusted = (peer: PeerId): boolean =>
     admitted.has(peer) || (other.members.get(peer)?.body.isMember ?? other.key.change === null);
-  const grantsAccess = (one: Member): boolean => {
-    const known = other.members.get(one.body.peer);
-    return one.body.isMember && (known === undefined || (!known.body.isMember && overrides(one, known)));
+  const grantsAccess = (entry: Member): boolean => {
+    const existing = other.members.get(entry.body.peer);
+    return (
+      entry.body.isMember && (existing === undefined || (!existing.body.isMember && overridesRemoval(entry, existing)))
+    );
   };
   const unproven = new Set(onlyIn(side, other).filter(grantsAccess));
-  for (let before = -1; before !== unproven.size; ) {
-    before = unproven.size;
-    for (const one of unproven) {
-      if (!isTrusted(one.body.edit.by)) continue;
-      admitted.add(one.body.peer);
-      unproven.delete(one);
+  for (let previousSize = -1; previousSize !== unproven.size; ) {
+    previousSize = unproven.size;
+    for (const entry of unproven) {
+      if (!isTrusted(entry.body.edit.by)) continue;
+      admitted.add(entry.body.peer);
+      unproven.delete(entry);
     }
   }
-  return side.entries.filter((one) => !unproven.has(one));
+  return side.entries.filter((entry) => !unproven.has(entry));
 }
 
 /**
- * PCs that came and went unknown to the other side, and whose admission an older version has dropped. This peer keeps
- * those that they have admitted.
+ * Returns the removed peers of `side` that have no admission on either side, because an older version dropped it.
+ * Trusting them keeps the members that they admitted.
  */
-const predecessorsIn = (side: MemberList, other: MemberList): readonly PeerId[] =>
+const peersWithoutAdmission = (side: MemberList, other: MemberList): readonly PeerId[] =>
   [...side.members.keys()].filter(
     (peer) => ![...side.entries, ...other.entries].some(({ body }) => body.peer === peer && body.isMember),
   );
 
 function onlyIn(side: MemberList, other: MemberList): readonly Member[] {
-  const known = new Set(other.entries.map(hashOf));
-  return side.entries.filter((one) => !known.has(hashOf(one)));
+  const otherHashes = new Set(other.entries.map(hashOf));
+  return side.entries.filter((entry) => !otherHashes.has(hashOf(entry)));
 }
 
-/** A mesh never opens again. The key of a member wins over that of a removed PC, and then the later one. */
-function isBetterKey({ change }: MeshKey, than: MeshKey, { members }: MemberList): boolean {
-  if (change === null || than.change === null) return change !== null;
-  const standing = (author: PeerId): number => Number(members.get(author)?.body.isMember === true);
-  return (standing(change.edit.by) - standing(than.change.edit.by) || compareEdits(change.edit, than.change.edit)) > 0;
+/**
+ * A closed mesh never reopens. Between two changed keys, a member's key wins over a removed PC's key, and otherwise the
+ * later key wins.
+ */
+function isBetterKey({ change }: MeshKey, current: MeshKey, { members }: MemberList): boolean {
+  if (change === null || current.change === null) return change !== null;
+  const authorRank = (author: PeerId): number => Number(members.get(author)?.body.isMember === true);
+  return (
+    (authorRank(change.edit.by) - authorRank(current.change.edit.by) ||
+      compareEdits(change.edit, current.change.edit)) > 0
+  );
 }
 
-/** One hash of the key and the entries that decide. Empty for a mesh with its first key, and nobody on the list. */
+/**
+ * Hashes the key change and the effective entries. Returns an empty string for a mesh with its initial key and an empty
+ * list.
+ */
 export function digestOf({ key: { change }, members }: MemberList): string {
   if (members.size === 0 && change === null) return '';
-  return bytesToHex(sha256(toBytes([change?.edit ?? null, [...members.values()].map(hashOf).sort(byText)])));
+  return bytesToHex(sha256(encodeCbor([change?.edit ?? null, [...members.values()].map(hashOf).sort(compareStrings)])));
 }
 
 const compareEntries = (a: Member, b: Member): number =>
-  compareEdits(a.body.edit, b.body.edit) || byText(hashOf(a), hashOf(b));
+  compareEdits(a.body.edit, b.body.edit) || compareStrings(hashOf(a), hashOf(b));
 
-const hashes = new WeakMap<Member, string>();
+const hashCache = new WeakMap<Member, string>();
 
-function hashOf(one: Member): string {
-  const hash = hashes.get(one) ?? bytesToHex(sha256(one.signed.bytes));
-  hashes.set(one, hash);
+function hashOf(entry: Member): string {
+  const hash = hashCache.get(entry) ?? bytesToHex(sha256(entry.signed.bytes));
+  hashCache.set(entry, hash);
   return hash;
 }
 
-const shortHashOf = (one: Member): string => hashOf(one).slice(0, 12);
+const shortHashOf = (entry: Member): string => hashOf(entry).slice(0, 12);

@@ -1,64 +1,64 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { Advert, Hello } from '../../../protocol/mesh/hello.ts';
-import { byText, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 
-interface Present {
+interface PeerPresence {
   readonly advert: Pick<Advert, 'polls' | 'circle'>;
   readonly role: Hello['role'];
   readonly connected: boolean;
 }
 
 /** A peer that can poll watched repositories. */
-export interface Reader {
+export interface PollerCandidate {
   readonly peer: PeerId;
   readonly polls: ReadonlySet<string>;
 }
 
-/** Lists of the live peers, computed once because they are needed often. Each is sorted. */
+/** Sorted lists of the live peers, precomputed because they are read often. */
 export interface Roster {
-  /** Without this peer. */
+  /** All other live peers. */
   readonly peers: readonly PeerId[];
-  /** The `peers` with a link. */
+  /** The `peers` that are directly connected. */
   readonly neighbours: readonly PeerId[];
-  /** Peers that can become electors: linked and not about to stop. Includes this peer. */
-  readonly staying: readonly PeerId[];
-  /** Every peer known to be up. Includes this one unless it is a client. */
+  /** Peers that can become electors: connected and not about to stop. Includes this peer. */
+  readonly electorCandidates: readonly PeerId[];
+  /** Every peer known to be up. Includes this peer unless it is a client. */
   readonly live: readonly PeerId[];
-  /** Everybody, including clients, if they are few and all are neighbours. Null in any other mesh. */
+  /** All other peers and clients, if the mesh is small and all are directly connected. Otherwise null. */
   readonly direct: readonly PeerId[] | null;
-  /** The hash of these peers for the advert. Null in any other mesh. */
+  /** Membership hash: the hash of `live`, for the advert. Null if `direct` is null or this peer is a client. */
   readonly circle: string | null;
-  /** Whether every other peer is linked to the same ones. Then this peer knows them all. */
-  readonly isComplete: boolean;
-  /** The `peers` that can read watched repositories and are not about to stop. */
-  readonly readers: readonly Reader[];
+  /** Whether all other peers advertise the same membership hash, which proves that this peer knows every peer. */
+  readonly isFullyConnected: boolean;
+  /** The `peers` that can poll watched repositories and are not about to stop. */
+  readonly pollerCandidates: readonly PollerCandidate[];
 }
 
-/** In a mesh smaller than this, a summary goes to each peer directly. */
+/** In a mesh smaller than this, summaries are sent to each peer directly instead of by gossip. */
 export const maxDirectAudience = 16;
 
-export function rosterOf(
-  known: ReadonlyMap<PeerId, Present>,
+export function buildRoster(
+  presenceByPeer: ReadonlyMap<PeerId, PeerPresence>,
   leaving: ReadonlySet<PeerId>,
   { peer: self, role }: { readonly peer: PeerId; readonly role: Hello['role'] },
 ): Roster {
-  const all = [...known].sort(([a], [b]) => byText(a, b));
-  const others = all.filter(([, present]) => present.role === 'peer');
-  const peers = others.map(([peer]) => peer);
-  const neighbours = others.flatMap(([peer, { connected }]) => (connected ? [peer] : []));
-  const isSmall = all.length < maxDirectAudience && all.every(([, { connected }]) => connected);
-  const live = role === 'client' ? peers : [...peers, self].sort(byText);
-  const circle = isSmall && role === 'peer' ? hashOf(live) : null;
+  const sorted = [...presenceByPeer].sort(([a], [b]) => compareStrings(a, b));
+  const otherPeers = sorted.filter(([, presence]) => presence.role === 'peer');
+  const peers = otherPeers.map(([peer]) => peer);
+  const neighbours = otherPeers.flatMap(([peer, { connected }]) => (connected ? [peer] : []));
+  const isSmall = sorted.length < maxDirectAudience && sorted.every(([, { connected }]) => connected);
+  const live = role === 'client' ? peers : [...peers, self].sort(compareStrings);
+  const membershipHash = isSmall && role === 'peer' ? hashPeers(live) : null;
   return {
     peers,
     neighbours,
-    staying: [...neighbours, self].filter((peer) => !leaving.has(peer)).sort(byText),
+    electorCandidates: [...neighbours, self].filter((peer) => !leaving.has(peer)).sort(compareStrings),
     live,
-    direct: isSmall ? all.map(([peer]) => peer) : null,
-    circle,
-    isComplete: circle !== null && others.every(([, { advert }]) => advert.circle === circle),
-    readers: others.flatMap(
+    direct: isSmall ? sorted.map(([peer]) => peer) : null,
+    circle: membershipHash,
+    isFullyConnected: membershipHash !== null && otherPeers.every(([, { advert }]) => advert.circle === membershipHash),
+    pollerCandidates: otherPeers.flatMap(
       ([
         peer,
         {
@@ -69,4 +69,4 @@ export function rosterOf(
   };
 }
 
-const hashOf = (peers: readonly PeerId[]): string => bytesToHex(sha256(utf8ToBytes(peers.join()))).slice(0, 8);
+const hashPeers = (peers: readonly PeerId[]): string => bytesToHex(sha256(utf8ToBytes(peers.join()))).slice(0, 8);

@@ -1,51 +1,65 @@
 import { type Draft, draftOf } from '../../../protocol/record.ts';
-import { notesIn } from '../../../protocol/state.ts';
+import { notesWithText } from '../../../protocol/state.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { raised } from '../../../protocol/values/names.ts';
+import { raisePriority } from '../../../protocol/values/names.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Command } from '../step/io.ts';
-import type { Entry } from '../tasks/catalogue.ts';
+import type { CatalogueEntry } from '../tasks/catalogue.ts';
 
 export type RetryCommand = Extract<Command, { type: 'retry' }>;
 
-/** The request for the round after `entry`, with what the person adds. `question`: what their words answer. */
-export function nextDraft(entry: Entry, command: RetryCommand, question: string | null): Draft {
+/**
+ * Builds the draft for the round after `entry`, with the user's overrides applied. `question` is the agent's open
+ * question that the user's text answers, or null.
+ */
+export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, question: string | null): Draft {
   const { allowWorkflows, model, budgetUsd, timeoutMs, answer, words } = command;
-  const earlier = draftOf(entry.task);
+  const previousDraft = draftOf(entry.task);
   const isFailed = entry.state.phase.name === 'failed';
-  const known = withWords(earlier.answers ?? [], isFailed ? notesIn(entry.state).map(quoted) : []);
-  const said = answer ?? words;
-  const more =
-    said === undefined ? known : question === null ? withWords(known, [said]) : [...known, { question, answer: said }];
-  const answers = more.slice(-Limits.answers);
-  const { limits } = earlier;
+  const priorAnswers = appendNotes(
+    previousDraft.answers ?? [],
+    isFailed ? notesWithText(entry.state).map(formatNote) : [],
+  );
+  const userText = answer ?? words;
+  const allAnswers =
+    userText === undefined
+      ? priorAnswers
+      : question === null
+        ? appendNotes(priorAnswers, [userText])
+        : [...priorAnswers, { question, answer: userText }];
+  const answers = allAnswers.slice(-Limits.answers);
+  const { limits } = previousDraft;
   return {
-    ...earlier,
+    ...previousDraft,
     limits: { ...limits, budgetUsd: budgetUsd ?? limits.budgetUsd, wallMs: timeoutMs ?? limits.wallMs },
     ...(allowWorkflows && { allowWorkflows }),
     ...(model !== undefined && { model }),
     ...(answers.length > 0 && { answers }),
-    // Somebody has turned to this work, and waits for it. Further answers must not raise it above all other work.
-    ...(question !== null && !earlier.answers?.some(isAnswer) && { priority: raised(earlier.priority) }),
+    // Raise the priority on the first answer, because a user is now waiting. Later answers must not raise it further.
+    ...(question !== null &&
+      !previousDraft.answers?.some(isAnswer) && { priority: raisePriority(previousDraft.priority) }),
   };
 }
 
 type Answers = NonNullable<Draft['answers']>;
 
-/** And not only words that answer no question. */
+/** Whether the entry answers a question. Free-form notes are stored with an empty question. */
 const isAnswer = ({ question }: Answers[number]): boolean => question !== '';
 
-/** Words that answer no question. The first version takes three answers, so short texts share one. */
-function withWords(answers: Answers, texts: readonly string[]): Answers {
-  const all = [...answers];
+/**
+ * Appends free-form notes as answers with an empty question. The first release accepts only three answers, so short
+ * notes are merged into one entry.
+ */
+function appendNotes(answers: Answers, texts: readonly string[]): Answers {
+  const result = [...answers];
   for (const text of texts) {
-    const last = all.at(-1);
-    const joined = last?.question === '' ? `${last.answer}\n\n${text}` : '';
-    const hasRoom = joined !== '' && joined.length <= Limits.answer;
-    if (hasRoom) all.pop();
-    all.push({ question: '', answer: hasRoom ? joined : text });
+    const last = result.at(-1);
+    const merged = last?.question === '' ? `${last.answer}\n\n${text}` : '';
+    const canMerge = merged !== '' && merged.length <= Limits.answer;
+    if (canMerge) result.pop();
+    result.push({ question: '', answer: canMerge ? merged : text });
   }
-  return all;
+  return result;
 }
 
-const quoted = ({ by, text }: Note): string => (by === null ? text : `${by}: ${text}`.slice(0, Limits.answer));
+const formatNote = ({ by, text }: Note): string => (by === null ? text : `${by}: ${text}`.slice(0, Limits.answer));

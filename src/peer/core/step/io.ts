@@ -1,4 +1,4 @@
-import type { AgentReport, Aptitude, Job, PublishStep, StopReason } from '../../../protocol/agent.ts';
+import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../protocol/agent.ts';
 import type { Ballot } from '../../../protocol/ballot.ts';
 import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
 import type { Generation } from '../../../protocol/generation.ts';
@@ -22,24 +22,27 @@ import type {
   WallMs,
 } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
-import type { PullFacts, Watch, WatchKey } from '../../../protocol/watch.ts';
+import type { PullRequestStatus, Watch, WatchKey } from '../../../protocol/watch.ts';
 import type { DurableRecord } from './stored.ts';
 
-/** Everything that can happen to a peer. Messages are decoded, verified and size-checked before they get here. */
+/** An input to the core. Messages are already decoded, verified and size-checked. */
 export type Input =
-  | { readonly type: 'message'; readonly from: PeerId; readonly message: Received }
+  | { readonly type: 'message'; readonly from: PeerId; readonly message: ReceivedMessage }
   | { readonly type: 'gossip'; readonly from: PeerId; readonly gossip: ReceivedGossip }
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly hello: Hello }
-  /** `hasEnded`: its PC answers, but the process is gone. */
+  /** `hasEnded`: the peer's PC is reachable, but its process has exited. */
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly hasEnded: boolean }
-  /** A member has greeted this peer, but they have no protocol in common. Watched repositories are left to it. */
+  /**
+   * A member sent its hello but shares no protocol version with this peer. This peer may leave the polling of watched
+   * repositories to that member.
+   */
   | MessageOf<'incompatible-peer'>
   | { readonly type: 'timer'; readonly timer: Timer }
   | { readonly type: 'command'; readonly id: CommandId; readonly command: Command }
   | { readonly type: 'agent'; readonly run: RunId; readonly report: AgentReport }
   /**
-   * The peers that are now known to have the checkpoint, out of those that should get a copy. More may follow unless
-   * `isLast` is set.
+   * Replication progress. `holders` are the target peers that are now known to have the checkpoint. More reports may
+   * follow unless `isLast` is set.
    */
   | {
       readonly type: 'replicated';
@@ -51,8 +54,8 @@ export type Input =
   /** The machine slept or this process was suspended, so every lease and grant must be dropped. */
   | { readonly type: 'woke'; readonly lostMs: number };
 
-/** The driver decodes signed data and checks the signatures, so the core gets a task, or members. */
-export type Received =
+/** A message as the core receives it. The driver has already verified and decoded signed task and member records. */
+export type ReceivedMessage =
   | Exclude<Message, { type: 'task' | 'members' | 'log-query' | 'log-piece' }>
   | { readonly type: 'task'; readonly task: Task }
   | (Omit<MembersMessage, 'members'> & { readonly type: 'members'; readonly members: readonly Member[] });
@@ -62,10 +65,11 @@ export type ReceivedGossip = Exclude<Gossip, { type: 'task' }> | { readonly type
 export type InputOf<Type extends Input['type']> = Extract<Input, { type: Type }>;
 
 /**
- * What the driver has to do, in list order. A `persist` must be durable before the next effect begins, unless it is
- * `lazy`: then it is written together with the next one that is not. A crash may lose it, but sync brings it back. A
- * `send` to this peer itself comes back as a message after the effects before it. Timers are never cancelled: a stale
- * one is ignored when it fires.
+ * An action for the driver. Effects run in list order.
+ * - A `persist` must be durable before the next effect begins.
+ * - A `lazy` persist is written with the next durable write. A crash may lose it, but sync restores it.
+ * - A `send` to this peer itself arrives as a message after the preceding effects have run.
+ * - Timers are never cancelled. The core ignores a stale timer when it fires.
  */
 export type Effect =
   | { readonly type: 'persist'; readonly record: DurableRecord; readonly lazy: boolean }
@@ -77,16 +81,18 @@ export type Effect =
   | { readonly type: 'tell-agent'; readonly run: RunId; readonly note: Note }
   | { readonly type: 'stop-agent'; readonly run: RunId; readonly reason: StopReason }
   /**
-   * Copy the checkpoint to each of these peers, which may include this one. `replicated` inputs report the copies as
-   * they arrive, and the last one comes even if copying failed. If this peer does not have the checkpoint, no copies
-   * are made.
+   * Copy the checkpoint to each of these peers, which may include this peer. `replicated` inputs report the progress,
+   * and the final report arrives even if copying failed. Nothing is copied if this peer lacks the checkpoint.
    */
   | { readonly type: 'replicate'; readonly run: RunId; readonly blob: BlobId; readonly to: readonly PeerId[] }
-  /** Nobody will continue the task, so its checkpoints here can be removed, `except` one that a follow-up may need. */
+  /**
+   * Delete the task's local checkpoints, because nobody will continue the task. Keep `except`, which a follow-up may
+   * need.
+   */
   | { readonly type: 'forget-checkpoints'; readonly task: TaskId; readonly except: BlobId | null }
-  /** The list of members or the key has changed. Both are needed at the next start, and the key from now on. */
+  /** Persist the changed member list and mesh key for the next start. The key also takes effect immediately. */
   | { readonly type: 'keep-mesh'; readonly mesh: MeshState }
-  /** Close all connections to this peer, once it has what was sent to it. */
+  /** Close all connections to `peer` after the pending messages are delivered. */
   | { readonly type: 'dismiss'; readonly peer: PeerId }
   | { readonly type: 'reply'; readonly id: CommandId; readonly reply: Reply }
   /** For observers only: logs, `status`, the simulator's oracles. No behaviour may depend on it. */
@@ -115,14 +121,14 @@ export type Timer =
   | { readonly type: 'adopt'; readonly request: string }
   | { readonly type: 'request'; readonly request: string }
   | { readonly type: 'offers'; readonly turn: number }
-  /** The time limit for handing everything over. */
+  /** The deadline for handing over all work during a drain. */
   | { readonly type: 'drain' };
 
 export type Command =
   | { readonly type: 'submit'; readonly draft: Draft; readonly again: boolean }
   /**
-   * The next round of an ended task. After a failure it continues from the saved work. `answer`: to the agent's question.
-   * `words`: anything else that the agent should know.
+   * Start the next round of an ended task. After a failure, the round continues from the saved work. `answer` replies
+   * to the agent's question. `words` is free-form text for the agent.
    */
   | {
       readonly type: 'retry';
@@ -134,52 +140,53 @@ export type Command =
       readonly answer?: string;
       readonly words?: string;
     }
-  /** Words for the agent that works on the task, or for the next one. */
+  /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }
-  /**
-   * A person declares a majority of the electors gone for good, and starts a new generation on the peers that are up.
-   */
+  /** A user declares a majority of the electors permanently lost. Starts a new generation on the reachable peers. */
   | { readonly type: 'adopt'; readonly task: TaskId }
-  /** An agent of this PC has spent this much on a review for another PC. */
+  /** Record the cost of a review that a local agent ran for another PC. */
   | { readonly type: 'spend'; readonly usd: number }
-  /** Asks the worker to save and stop, because a person here continues the work. Repeat it until the task has ended. */
+  /**
+   * Ask the worker to save and stop, so that a local user can take over. The caller must repeat the command until the
+   * task has ended.
+   */
   | { readonly type: 'take'; readonly task: TaskId; readonly by: string }
-  /** Take no more work until `resume`, or until that time. Running attempts continue. */
+  /** Accept no new work until `resume` or the time `until`. Running attempts continue. */
   | { readonly type: 'pause'; readonly until?: WallMs }
-  /** Take work again and forget every usage limit, since it may have ended. */
+  /** Accept work again and clear all recorded usage limits, which may have been lifted. */
   | { readonly type: 'resume' }
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */
   | { readonly type: 'watch'; readonly watch: Watch }
   | { readonly type: 'unwatch'; readonly key: WatchKey }
-  /** A PC has shown that it was invited. */
+  /** Add a PC that has proven its invitation to the mesh. */
   | { readonly type: 'admit'; readonly peer: PeerId; readonly name: string }
-  /** Shut this peer out, or nobody if it is null, and replace the mesh's key with this one. */
+  /** Remove `peer` from the mesh and rotate the mesh key to `key`. If `peer` is null, only rotate the key. */
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
-  /** The watched repositories that this PC can read. */
+  /** Report which watched repositories this PC can read. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
-  /** What a person has made of an ended task. */
+  /** Record how a user resolved an ended task. */
   | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
-  /** The state of these pull requests, to show it to people. */
-  | { readonly type: 'pulls'; readonly pulls: readonly PullFacts[] }
+  /** Report the state of these pull requests, for display. */
+  | { readonly type: 'pulls'; readonly pulls: readonly PullRequestStatus[] }
   /**
-   * Stop taking work, hand over running attempts, and release every lease. Answered when that is done or time is up.
+   * Stop accepting work, hand over running attempts, and release every lease. The reply comes on completion or timeout.
    */
   | { readonly type: 'drain' };
 
 export type Reply =
   | SubmitReply
   | { readonly type: 'cancelled' }
-  /** The result is being published, which can no longer be stopped. */
+  /** Too late: the result is already being published. */
   | { readonly type: 'publishing' }
   | { readonly type: 'ended' }
   | { readonly type: 'unknown-task' }
   | { readonly type: 'cancel-pending' }
   | { readonly type: Exclude<MessageOf<'note-answer'>['result'], 'publishing' | 'ended'> }
-  /** No leader has answered yet. The note is passed on once there is one. */
+  /** No leader has answered yet. The note is delivered once the task has a leader. */
   | { readonly type: 'note-pending' }
   | { readonly type: 'adopted'; readonly task: TaskId; readonly givenUp: readonly PeerId[] }
-  /** Enough of its electors are reachable, so the task needs no adoption. */
+  /** Enough electors are reachable, so the task needs no adoption. */
   | { readonly type: 'has-quorum' }
   | { readonly type: 'spent' }
   | { readonly type: 'paused' }
@@ -189,7 +196,7 @@ export type Reply =
   | { readonly type: 'unwatched' }
   | { readonly type: 'not-watched' }
   | { readonly type: 'admitted' }
-  /** `outdated`: PCs with the first version, which are out too until they are updated. */
+  /** `outdated`: PCs on the first release, which are also locked out until they are updated. */
   | { readonly type: 'member-removed'; readonly outdated: readonly PeerId[] }
   | { readonly type: 'unknown-member' }
   | { readonly type: 'is-self' }
@@ -202,11 +209,11 @@ export type Reply =
 export type PeerEvent =
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly name: string }
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly name: string }
-  /** This peer changed its name because the other peer already had it. */
+  /** This peer changed its name because the peer in `because` already had that name. */
   | { readonly type: 'renamed'; readonly name: string; readonly because: PeerId }
   | { readonly type: 'member-added'; readonly peer: PeerId; readonly name: string }
   | { readonly type: 'member-removed'; readonly peer: PeerId; readonly name: string; readonly by: string }
-  /** Something about the task changed that a person can see. */
+  /** The task's user-visible state changed. */
   | { readonly type: 'task'; readonly task: TaskId }
   | { readonly type: 'story'; readonly task: TaskId; readonly story: StoryEvent }
   | {
@@ -217,11 +224,11 @@ export type PeerEvent =
     }
   /** This peer is an elector of a new generation. */
   | { readonly type: 'generation'; readonly task: TaskId; readonly generation: Generation }
-  /** The task had forked into two successors of one generation. This one gives way. */
+  /** The task had forked: one generation had two successors. `generation` is the losing successor. */
   | { readonly type: 'fork-met'; readonly task: TaskId; readonly generation: Generation }
-  /** Forgot an old record that never reached a majority of its electors. No peer would accept it now. */
+  /** An old record that never reached a majority of its electors was deleted. No peer would accept it now. */
   | { readonly type: 'never-begun'; readonly task: TaskId; readonly key: TaskKey; readonly title: string }
-  /** The watches changed, or which peers poll for them. */
+  /** The watches or their pollers changed. */
   | { readonly type: 'watches' }
   | { readonly type: 'attempt-started'; readonly task: TaskId; readonly attempt: number }
   | {
@@ -229,19 +236,19 @@ export type PeerEvent =
       readonly task: TaskId;
       readonly attempt: number;
       readonly how: string;
-      /** The agent asks a person. */
+      /** The agent's question to the user, if any. */
       readonly question?: string;
     };
 
 export interface Agent {
   readonly name: string;
-  /** The same for all peers that share its usage limits. */
+  /** Identifies the provider account. Peers with the same account share its usage limits. */
   readonly account?: string | null;
-  /** Its work costs nothing more, as with a plan, so budgets for a day do not apply. */
+  /** True if usage has no extra cost, as with a subscription. Daily budgets then do not apply. */
   readonly isPrepaid?: boolean;
 }
 
-/** The properties of this run of the peer, fixed at its start. */
+/** The core's configuration. It is fixed when the peer starts. */
 export interface CoreConfig {
   readonly self: PeerId;
   readonly incarnation: number;
@@ -251,12 +258,14 @@ export interface CoreConfig {
   readonly version: string;
   readonly specialties: readonly string[];
   readonly capacity: number;
-  /** Whether this peer works only on tasks that a command asks for here while it runs. */
+  /** Whether this peer works only on tasks that a local command requested since it started. */
   readonly onlyAsked?: boolean;
-  /** What runs agents here, or, if nothing can, what a person can do about it. */
+  /** The agent that runs tasks here. If none is available, `fixes` tells the user how to set one up. */
   readonly executor:
     | (Agent & {
-        /** The agents that take new work while this one has reached its usage limit, in that order. */
+        /**
+         * Fallback agents, in order of preference. They take new work while the primary agent is at its usage limit.
+         */
         readonly next?: readonly Agent[];
       })
     | { readonly fixes: readonly string[] };
@@ -265,23 +274,26 @@ export interface CoreConfig {
    * what other peers report.
    */
   readonly budgets: { readonly dailyUsd: number | null; readonly meshDailyUsd: number | null };
-  /** What confines agents here, or null if nothing does. */
+  /** The name of the sandbox that confines agents here, or null if there is none. */
   readonly sandbox?: string | null;
   readonly timing: Timing;
-  /** How many ended tasks to keep in full. Default: see `Limits`. */
+  /** How many ended tasks to keep in full. The default is in `Limits`. */
   readonly endedKept?: number;
-  /** How many tasks that one PC has submitted can be open at a time. Default: `Limits.openTasks`. Tests use fewer. */
+  /** Maximum number of open tasks per submitting PC. Defaults to `Limits.openTasks`. Tests lower it. */
   readonly openTasks?: number | undefined;
   readonly addresses: () => readonly string[];
   readonly sign: Sign;
   /** Returns a number from 0 up to, but not including, 1. Seeded when runs must be reproducible. */
   readonly random: () => number;
-  readonly aptitude: (repository: Repository) => Aptitude;
-  /** What was kept last. Absent in the simulator's first run: nobody is listed, and the key was never changed. */
+  readonly aptitude: (repository: Repository) => RepositoryFitness;
+  /**
+   * The last persisted mesh key and member list. Absent in the simulator's first run, which has no members and the
+   * original key.
+   */
   readonly mesh?: { readonly key: MeshKey; readonly members: readonly Member[] } | undefined;
-  /** For a client, from the identity of its PC. */
+  /** Set only for a client: a voucher signed with the identity of its PC. */
   readonly voucher?: Voucher | undefined;
-  /** Why this PC cannot do tasks from GitHub, as far as is known now; null if it can. */
+  /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
 }
 
@@ -291,18 +303,21 @@ export interface PeerView {
   readonly connected: boolean;
   readonly lastSeenMs: number;
   readonly advert: Advert;
-  /** The cost of its agents today, in UTC, or null if the peer has not reported it. */
+  /** The cost of the peer's agents in the current UTC day, or null if the peer has not reported it. */
   readonly spentTodayUsd: number | null;
 }
 
-/** How far the clock of a peer is ahead of this one's. */
+/** The offset of another peer's clock from the local clock. */
 export interface PeerClock {
   readonly name: string;
   readonly isHere: boolean;
   readonly aheadMs: number;
 }
 
-/** `by` and `at`: who said so and when. Null if nobody did: in an open mesh, the key is enough. */
+/**
+ * A member for display. `by` and `at` say who added or removed the peer, and when. Both are null if there is no such
+ * record: an open mesh requires only the key.
+ */
 export interface MemberView {
   readonly peer: PeerId;
   readonly name: string;
@@ -321,7 +336,7 @@ export interface LostPeerView {
 /** Spending as far as this peer knows. */
 export interface SpendView {
   readonly here: DaySpend;
-  /** Including what other peers reported for the same day. */
+  /** Total for the mesh, including what other peers reported for the same day. */
   readonly meshUsd: number;
   readonly budgets: CoreConfig['budgets'];
 }
@@ -331,9 +346,9 @@ export interface WatchView {
   readonly key: WatchKey;
   readonly watch: Watch;
   readonly poller: { readonly peer: PeerId; readonly name: string } | null;
-  /** Whether this peer polls it. */
+  /** Whether this peer is the poller. */
   readonly isOurs: boolean;
-  /** The poller has a newer program, which has no protocol in common with this one. */
+  /** Polling is left to a peer on a newer release that shares no protocol version with this peer. */
   readonly isLeft?: true;
 }
 
@@ -343,7 +358,7 @@ export type Stall =
   | { readonly type: 'declined'; readonly declined: readonly DeclineGroup[] };
 
 /** The saved work of a failed task. */
-export interface KeptWork {
+export interface RetainedWork {
   /** Whether only publishing is left. */
   readonly finished: boolean;
   readonly until: WallMs;
@@ -360,14 +375,14 @@ export interface TaskView {
   readonly stalled: Stall | null;
   /** A cancel requested here waits for a majority of the electors. */
   readonly cancelPending: boolean;
-  /** What a retry of this task would continue from. Null if the task has not failed or saved nothing. */
-  readonly keptWork: KeptWork | null;
+  /** The work that a retry would continue from. Null if the task has not failed or saved nothing. */
+  readonly keptWork: RetainedWork | null;
   /** Each peer's answer to the last call for bids. */
   readonly answers: readonly RankedAnswer[];
   readonly progress: Progress | null;
-  /** The state of its pull request. Null if it has none, or no peer has told it. */
-  readonly pull: PullFacts | null;
-  /** What a person has made of it since it ended. */
+  /** The state of the task's pull request. Null if there is none, or if no peer has reported it. */
+  readonly pull: PullRequestStatus | null;
+  /** How a user resolved the task after it ended. */
   readonly resolution: Resolution | null;
   readonly story: readonly StoryEvent[];
 }

@@ -1,11 +1,11 @@
 import type { PeerEvent } from './io.ts';
 
-/** How important an event is to a reader of the log. */
-export function levelOf(event: PeerEvent, startedAtMs: number): 'debug' | 'info' | 'warn' {
+/** Returns the log level for an event. */
+export function logLevelOf(event: PeerEvent, startedAtMs: number): 'debug' | 'info' | 'warn' {
   switch (event.type) {
     case 'story':
-      // After a start, other peers send older events of the story. A reader of the log has seen them.
-      // Nobody needs to know who leads a task.
+      // Events from before this peer started are resent by other peers and would be duplicates in the log. Leader
+      // changes matter only for debugging.
       return event.story.at >= startedAtMs && event.story.event !== 'leader' ? 'info' : 'debug';
     case 'lease':
     case 'generation':

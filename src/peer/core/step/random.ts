@@ -1,4 +1,4 @@
-/** 32 hex digits from the core's own generator, so that a run with the same seed repeats exactly. */
+/** Returns 32 random hex digits. Uses the core's generator, so that a seeded run is reproducible. */
 export function randomHex(random: () => number): string {
   return Array.from({ length: 8 }, () =>
     Math.floor(random() * 0x10000)

@@ -5,25 +5,25 @@ import type { Note } from '../../../protocol/values/notes.ts';
 import type { Effect, MeshState, PeerEvent, Reply, Timer } from './io.ts';
 import type { DurableRecord } from './stored.ts';
 
-/** What a step has to know of the other peers. */
-interface Others {
+/** The information about other peers that a step needs. */
+interface PeerLookup {
   clockAheadMs(peer: PeerId, now: Now): number | null;
-  /** The peers that get this directly. Null: it must be gossiped. */
-  audience(type: Gossip['type']): readonly PeerId[] | null;
+  /** Returns the peers to send this type of message to directly, or null if it must be gossiped. */
+  directRecipients(type: Gossip['type']): readonly PeerId[] | null;
 }
 
-/** One step of the core. It reads the clocks once for everything in the step and collects the effects in order. */
+/** The context of one core step. Holds a single clock reading for the whole step and collects the effects in order. */
 export class Step {
   readonly now: Now;
   readonly #effects: Effect[] = [];
-  readonly #others: Others | null;
+  readonly #peers: PeerLookup | null;
 
-  /** Of tasks that were created before this time, this peer may have forgotten even how they ended. */
+  /** For tasks created before this time, this peer may have deleted even the tombstone. */
   readonly forgottenBefore: number;
 
-  constructor(now: Now, others: Others | null = null, forgottenBefore = 0) {
+  constructor(now: Now, peers: PeerLookup | null = null, forgottenBefore = 0) {
     this.now = now;
-    this.#others = others;
+    this.#peers = peers;
     this.forgottenBefore = forgottenBefore;
   }
 
@@ -39,16 +39,16 @@ export class Step {
     return this.now.wallMs;
   }
 
-  /** The current time on another peer's clock, or on this one's if the difference is not known. */
+  /** Returns the current time on another peer's clock. Falls back to the local clock if the offset is unknown. */
   wallMsAt(peer: PeerId): number {
-    return this.wallMs + (this.#others?.clockAheadMs(peer, this.now) ?? 0);
+    return this.wallMs + (this.#peers?.clockAheadMs(peer, this.now) ?? 0);
   }
 
   persist(record: DurableRecord): void {
     this.#effects.push({ type: 'persist', record, lazy: false });
   }
 
-  /** For records that are worth keeping but that no promise relies on. */
+  /** Persists without waiting for the disk. Use it only for records that no protocol guarantee depends on. */
   persistLazily(record: DurableRecord): void {
     this.#effects.push({ type: 'persist', record, lazy: true });
   }
@@ -62,15 +62,15 @@ export class Step {
   }
 
   /**
-   * Tells every other peer, except those that have been told already. A message over an open stream costs a tenth of a
-   * signed gossip hop.
+   * Sends to all other peers. Prefers direct messages, which cost a tenth of a signed gossip hop. Direct sends skip the
+   * peers in `alreadySent`.
    */
-  broadcast(gossip: Gossip, told: readonly PeerId[] = []): void {
-    const audience = this.#others?.audience(gossip.type) ?? null;
+  broadcast(gossip: Gossip, alreadySent: readonly PeerId[] = []): void {
+    const audience = this.#peers?.directRecipients(gossip.type) ?? null;
     if (audience === null) this.#effects.push({ type: 'broadcast', gossip });
     else
       this.sendAll(
-        audience.filter((peer) => !told.includes(peer)),
+        audience.filter((peer) => !alreadySent.includes(peer)),
         gossip,
       );
   }
@@ -87,7 +87,7 @@ export class Step {
     this.#effects.push({ type: 'publish', run, step, validMs });
   }
 
-  tellAgent(run: RunId, note: Note): void {
+  sendNoteToAgent(run: RunId, note: Note): void {
     this.#effects.push({ type: 'tell-agent', run, note });
   }
 
@@ -99,15 +99,15 @@ export class Step {
     this.#effects.push({ type: 'replicate', run, blob, to });
   }
 
-  forgetCheckpoints(task: TaskId, except: BlobId | null = null): void {
+  deleteCheckpoints(task: TaskId, except: BlobId | null = null): void {
     this.#effects.push({ type: 'forget-checkpoints', task, except });
   }
 
-  keepMesh(mesh: MeshState): void {
+  saveMesh(mesh: MeshState): void {
     this.#effects.push({ type: 'keep-mesh', mesh });
   }
 
-  dismiss(peer: PeerId): void {
+  disconnect(peer: PeerId): void {
     this.#effects.push({ type: 'dismiss', peer });
   }
 

@@ -9,7 +9,10 @@ import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { GenerationId, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
 
-/** An elector's durable state for one generation of a task: what A1, A2, A4 and M3 need after a restart. */
+/**
+ * An elector's durable state for one generation of a task. Rules A1, A2, A4 and M3 of docs/protocol.md need it after a
+ * restart.
+ */
 export interface StoredRegister {
   /** The value that the register was installed with, which names its generation. Null for the first generation. */
   readonly initial: TaskState | null;
@@ -17,55 +20,54 @@ export interface StoredRegister {
   readonly accepted: { readonly version: Version; readonly valueVersion: Version; readonly value: TaskState } | null;
 }
 
-/** What a peer knows of any task, elector or not: the last state it heard of, and its version. */
+/** The latest known state of a task, and its version. Every peer stores this, not only the electors. */
 export interface StoredKnowledge {
   readonly version: Version;
   readonly state: TaskState;
   readonly heardAt: WallMs;
   readonly story: readonly StoryEvent[];
   readonly answers: readonly RankedAnswer[];
-  /** Older versions ignore it, so a PC can go back to them. */
+  /** Older releases ignore this field, so a downgrade is safe. */
   readonly resolution?: Resolution | undefined;
 }
 
-/** An executor's usage limit. It applies until then, even after a restart. */
+/** An executor's usage limit. It applies until `until`, even across restarts. */
 export interface StoredQuota {
   readonly until: WallMs;
   readonly why: Cause;
 }
 
-/** A peer that was met. The first version did not store its version, and when it was last heard. */
+/** A peer that this peer has connected to. The first release did not store `version` and `heardAt`. */
 export interface StoredPeer {
   readonly peer: PeerId;
   readonly name: string;
   readonly addresses: readonly string[];
   readonly version?: string | undefined;
-  /** To the day. */
+  /** When the peer was last seen, accurate to one day. */
   readonly heardAt?: WallMs | undefined;
 }
 
-/** One durable fact, identified by kind and key. Writing it again replaces it. */
+/** A record in the store, identified by kind and key. A later write replaces the earlier record. */
 export type DurableRecord =
   | { readonly kind: 'task'; readonly task: TaskId; readonly record: SignedRecord }
   | { readonly kind: 'register'; readonly task: TaskId; readonly register: StoredRegister }
   | { readonly kind: 'knowledge'; readonly task: TaskId; readonly knowledge: StoredKnowledge }
-  /** A submission that this peer has not yet brought to a majority of the electors. */
+  /** `pending`: a majority of the electors has not yet stored this submission. */
   | { readonly kind: 'submission'; readonly task: TaskId; readonly pending: boolean }
   | ({ readonly kind: 'peer' } & StoredPeer)
   | { readonly kind: 'forget-peer'; readonly peer: PeerId }
-  /** The cost of agents here on one day. 0 removes that day. */
+  /** The cost of local agents on one day. A cost of 0 deletes the day's record. */
   | ({ readonly kind: 'spend' } & DaySpend)
   | { readonly kind: 'quota'; readonly executor: string; readonly quota: StoredQuota | null }
   /** Removes everything stored about a task, including the registers of these generations. */
   | { readonly kind: 'forget'; readonly task: TaskId; readonly generations: readonly GenerationId[] }
-  /** All that is kept of a pruned task. */
   | { readonly kind: 'tombstone'; readonly tombstone: Tombstone }
   | { readonly kind: 'forget-tombstone'; readonly task: TaskId }
-  /** The last edit of a watch. Null removes it. */
+  /** The latest edit of a watch. A null `entry` deletes the record. */
   | { readonly kind: 'watch'; readonly key: WatchKey; readonly entry: WatchEntry | null };
 
-/** Everything a peer finds on disk when it starts. Each list is sorted by key. */
-export interface Stored {
+/** The state that a peer loads from disk at startup. Each list is sorted by key. */
+export interface StoredState {
   readonly tasks: readonly { readonly task: TaskId; readonly record: SignedRecord }[];
   readonly registers: readonly { readonly task: TaskId; readonly register: StoredRegister }[];
   readonly knowledge: readonly { readonly task: TaskId; readonly knowledge: StoredKnowledge }[];
@@ -77,9 +79,9 @@ export interface Stored {
   readonly watches: readonly WatchEntry[];
 }
 
-export type StoredLists = { -readonly [Kind in keyof Stored]: Stored[Kind][number][] };
+export type MutableStoredState = { -readonly [Kind in keyof StoredState]: StoredState[Kind][number][] };
 
-export const emptyStored = (): StoredLists => ({
+export const emptyStoredState = (): MutableStoredState => ({
   tasks: [],
   registers: [],
   knowledge: [],

@@ -3,28 +3,30 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { describeStamp, type Stamp } from '../../../protocol/summary.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 
-/** What two peers compare first: one hash and, if that differs, the hashes of 256 buckets of tasks. */
+/** A two-level hash of all tasks. Peers compare the root first, and the 256 bucket hashes only if the roots differ. */
 export interface Digest {
   readonly root: string;
   readonly buckets: readonly string[];
-  /** The hashed texts, kept because most of them are unchanged the next time. */
+  /** The text behind each bucket hash. Cached, so that unchanged buckets are not hashed again. */
   readonly contents: readonly string[];
 }
 
 export const bucketCount = 256;
 export const bucketOf = (task: TaskId): number => Number.parseInt(task.slice(0, 2), 16);
 
-/** `listed` is sorted by id. Only buckets that changed since `before` are hashed again. */
+/**
+ * Computes the digest of `stamps`, which must be sorted by id. Reuses the hashes of unchanged buckets from `previous`.
+ */
 export function digestOf(
-  listed: readonly { readonly task: TaskId; readonly stamp: Stamp | null }[],
-  before?: Digest,
+  stamps: readonly { readonly task: TaskId; readonly stamp: Stamp | null }[],
+  previous?: Digest,
 ): Digest {
   const contents: string[] = Array.from({ length: bucketCount }, () => '');
-  for (const { task, stamp } of listed)
+  for (const { task, stamp } of stamps)
     contents[bucketOf(task)] += `${task}:${stamp === null ? '' : describeStamp(stamp)}\n`;
   const buckets = contents.map((text, bucket) => {
-    const known = before?.contents[bucket] === text ? before.buckets[bucket] : undefined;
-    return known ?? (text === '' ? '' : hash(text).slice(0, 16));
+    const cached = previous?.contents[bucket] === text ? previous.buckets[bucket] : undefined;
+    return cached ?? (text === '' ? '' : hash(text).slice(0, 16));
   });
   return { root: hash(buckets.join(',')), buckets, contents };
 }

@@ -3,20 +3,20 @@ import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /**
- * The tasks that have not ended, by the PC that submitted them.
+ * Tracks the tasks that have not ended, by submitter.
  *
- * A PC submits no more than `Limits.openTasks` at a time. So a program in a loop cannot fill the disks of all the others.
- * The others take twice as many from it, because they may hear later that some have ended.
+ * A PC may have at most `Limits.openTasks` open tasks, so that a runaway script cannot fill the other peers' disks.
+ * Other peers accept twice that number, because they may learn late that some tasks have ended.
  */
 export class OpenTasks {
-  readonly #most: number;
+  readonly #maxOpen: number;
   readonly #bySubmitter = new Map<PeerId, Set<TaskId>>();
 
-  constructor(most: number = Limits.openTasks) {
-    this.#most = most;
+  constructor(maxOpen: number = Limits.openTasks) {
+    this.#maxOpen = maxOpen;
   }
 
-  note({ id, body: { submitter } }: Task, isOpen: boolean): void {
+  setOpen({ id, body: { submitter } }: Task, isOpen: boolean): void {
     const open = this.#bySubmitter.get(submitter) ?? new Set();
     if (isOpen) open.add(id);
     else open.delete(id);
@@ -24,19 +24,19 @@ export class OpenTasks {
     else this.#bySubmitter.delete(submitter);
   }
 
-  /** Whether the submitter itself may add one to these tasks, and to those that it is about to submit. */
-  mayAdd(submitter: PeerId, beingAdded: number): boolean {
-    return this.#countOf(submitter) + beingAdded < this.#most;
+  /** Whether the submitter may submit another task. `pendingCount` is the number of its submissions in progress. */
+  canAdd(submitter: PeerId, pendingCount: number): boolean {
+    return this.#countOf(submitter) + pendingCount < this.#maxOpen;
   }
 
   /** Whether other peers refuse another task of this submitter. */
-  isOverfull(submitter: PeerId): boolean {
-    return this.#countOf(submitter) >= 2 * this.#most;
+  isOverLimit(submitter: PeerId): boolean {
+    return this.#countOf(submitter) >= 2 * this.#maxOpen;
   }
 
-  /** The PCs with so many open tasks that this peer takes no more of them. */
-  overfull(): readonly PeerId[] {
-    return [...this.#bySubmitter.keys()].filter((submitter) => this.isOverfull(submitter));
+  /** Returns the submitters whose new tasks this peer refuses. */
+  submittersOverLimit(): readonly PeerId[] {
+    return [...this.#bySubmitter.keys()].filter((submitter) => this.isOverLimit(submitter));
   }
 
   #countOf(submitter: PeerId): number {

@@ -1,14 +1,14 @@
-import type { Fate } from '../../../protocol/agent.ts';
+import type { RetentionStatus } from '../../../protocol/agent.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { type End, endOf, endTimeOf, type TaskState } from '../../../protocol/state.ts';
+import { endTimeOf, type TaskState, type TerminalPhase, terminalPhaseOf } from '../../../protocol/state.ts';
 import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 
-/** One of the tasks with the same key, known or pruned. */
+/** One round of a task key. The task may be pruned. */
 export interface Round {
   readonly task: TaskId;
   readonly round: number;
   /** Null if the task has not ended. */
-  readonly end: End | null;
+  readonly end: TerminalPhase | null;
   /** Null if the task has not ended. */
   readonly endedAt: WallMs | null;
 }
@@ -16,44 +16,44 @@ export interface Round {
 export const roundOf = ({ id, body }: Task, state: TaskState): Round => ({
   task: id,
   round: body.round,
-  end: endOf(state),
+  end: terminalPhaseOf(state),
   endedAt: endTimeOf(body, state),
 });
 
-/** How a task relates to the others with its key. */
-export interface Rounds {
-  /** The round before it. */
+/** Links from a task to other rounds of its key. */
+export interface RoundLinks {
+  /** The previous round. */
   readonly retryOf: TaskId | null;
-  /** The newest round after it. */
+  /** The newest later round. */
   readonly retriedAs: TaskId | null;
 }
 
-export const onlyRound: Rounds = { retryOf: null, retriedAs: null };
+export const noRoundLinks: RoundLinks = { retryOf: null, retriedAs: null };
 
-/** Finds the neighbouring rounds in `ofKey`, which holds all known and pruned tasks of the key. */
-export function roundsOf(round: number, ofKey: readonly Round[]): Rounds {
-  // A duplicate is not a round of its own.
-  const others = ofKey.filter(({ end }) => !isDuplicate(end)).toSorted((a, b) => a.round - b.round);
+/** Finds the previous and the newest later round. `keyRounds` holds all tasks of the key, including pruned tasks. */
+export function findRoundLinks(round: number, keyRounds: readonly Round[]): RoundLinks {
+  // A duplicate does not count as a round.
+  const sortedRounds = keyRounds.filter(({ end }) => !isDuplicate(end)).toSorted((a, b) => a.round - b.round);
   return {
-    retryOf: others.findLast((other) => other.round < round)?.task ?? null,
-    retriedAs: others.findLast((other) => other.round > round)?.task ?? null,
+    retryOf: sortedRounds.findLast((other) => other.round < round)?.task ?? null,
+    retriedAs: sortedRounds.findLast((other) => other.round > round)?.task ?? null,
   };
 }
 
 /**
- * Whether a task is open, failed or settled. A failed task is settled too once a later round in `ofKey` is done or
- * cancelled.
+ * Classifies a task as unknown, open, failed or settled. A failed task counts as settled once a later round in
+ * `keyRounds` is done or cancelled.
  */
-export function fateOf(known: Round | null, ofKey: readonly Round[]): Fate {
-  if (known === null) return 'unknown';
-  const { round, end } = known;
+export function fateOf(taskRound: Round | null, keyRounds: readonly Round[]): RetentionStatus {
+  if (taskRound === null) return 'unknown';
+  const { round, end } = taskRound;
   if (end === null) return 'open';
   if (end.name !== 'failed') return 'settled';
-  const isSettled = ofKey.some((other) => other.round > round && isFinal(other.end));
+  const isSettled = keyRounds.some((other) => other.round > round && isFinal(other.end));
   return isSettled ? 'settled' : 'failed';
 }
 
-/** Whether the key needs no further round: there is a result, or a person cancelled it. */
-const isFinal = (end: End | null): boolean => end !== null && end.name !== 'failed' && !isDuplicate(end);
+/** Whether the key needs no further round: it has a result, or a user cancelled it. */
+const isFinal = (end: TerminalPhase | null): boolean => end !== null && end.name !== 'failed' && !isDuplicate(end);
 
-const isDuplicate = (end: End | null): boolean => end?.name === 'cancelled' && end.duplicateOf !== null;
+const isDuplicate = (end: TerminalPhase | null): boolean => end?.name === 'cancelled' && end.duplicateOf !== null;

@@ -1,23 +1,22 @@
-import { byText, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
+import { compareStrings, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
-/** A task that has ended. */
-interface Ended {
+interface EndedTask {
   readonly id: TaskId;
   readonly endedAt: WallMs;
 }
 
 /**
- * The tasks that a peer does not keep in full because too many others have ended since. It keeps the newest ones, and of
- * the others a limited number that somebody may still continue.
+ * Returns the ended tasks to prune because there are too many. Keeps the newest `keepCount` tasks, plus up to
+ * `Limits.endedTasks` older tasks that can still be continued.
  */
-export function surplusOf<Task extends Ended>(
+export function findSurplusTasks<Task extends EndedTask>(
   ended: readonly Task[],
-  newest: number,
+  keepCount: number,
   isContinuable: (task: Task) => boolean,
 ): readonly Task[] {
-  if (ended.length <= newest) return [];
-  const others = ended.toSorted((a, b) => b.endedAt - a.endedAt || byText(a.id, b.id)).slice(newest);
-  const kept = new Set(others.filter(isContinuable).slice(0, Limits.endedTasks));
-  return others.filter((one) => !kept.has(one));
+  if (ended.length <= keepCount) return [];
+  const older = ended.toSorted((a, b) => b.endedAt - a.endedAt || compareStrings(a.id, b.id)).slice(keepCount);
+  const retained = new Set(older.filter(isContinuable).slice(0, Limits.endedTasks));
+  return older.filter((task) => !retained.has(task));
 }

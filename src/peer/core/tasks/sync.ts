@@ -9,30 +9,30 @@ import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Watches } from '../watches/watches.ts';
 import { isOld } from './age.ts';
-import type { Catalogue, Listed } from './catalogue.ts';
+import type { Catalogue, TaskStamp } from './catalogue.ts';
 import { bucketCount, bucketOf, type Digest, digestOf } from './digest.ts';
 
-/** The most that is sent at once: a link with too much data waiting is closed as too slow. */
-const turn = { bytes: 4 * 1024 * 1024, tasks: 500 } as const;
+/** Maximum size of one batch. A link with too much queued data is closed as too slow. */
+const batchLimit = { bytes: 4 * 1024 * 1024, tasks: 500 } as const;
 /** The tasks known here and their digest, at one revision of the catalogue. */
 interface Inventory {
   readonly revision: number;
-  readonly listed: readonly Listed[];
+  readonly stamps: readonly TaskStamp[];
   readonly digest: Digest;
 }
 
 /**
- * Anti-entropy sync: brings what gossip lost and what a late joiner missed. Two peers compare one hash. If it differs,
- * they compare the hashes of 256 buckets of tasks, and then the (task, stamp) pairs in the buckets that differ. Each
- * then sends what the other lacks.
+ * Anti-entropy sync: repairs what gossip lost and what a late joiner missed. Two peers compare a root hash. If it
+ * differs, they compare the hashes of 256 buckets of tasks, and then the (task, stamp) pairs in the buckets that
+ * differ. Each peer then sends what the other lacks.
  *
  *   A ─root→ B ─buckets→ A ─entries→ B ─records, and the entries where B is behind→ A ─records→ B
  *
- * Peers that both keep tombstones compare them too, so it makes no difference if only one of them has pruned a task.
- * With a client, only tasks that are not pruned are compared.
+ * Two peers also compare tombstones, so it makes no difference if only one of them has pruned a task. With a client,
+ * pruned tasks are left out.
  *
- * If there is too much to send at once, the remaining buckets are compared again afterwards. Each turn leaves fewer
- * buckets, so this ends even if two peers never agree.
+ * If the data exceeds one batch, the remaining buckets are compared again afterwards. Each batch leaves fewer buckets,
+ * so sync terminates even if two peers never agree.
  */
 export class Sync {
   readonly #config: CoreConfig;
@@ -40,7 +40,7 @@ export class Sync {
   readonly #membership: Membership;
   readonly #watches: Watches;
   readonly #members: Members;
-  /** Keyed by whether they include tombstones, which clients do not get. */
+  /** Cached inventories, keyed by whether they include tombstones. Clients get no tombstones. */
   readonly #inventories = new Map<boolean, Inventory>();
 
   constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, watches: Watches, members: Members) {
@@ -53,69 +53,79 @@ export class Sync {
 
   /** On a new link, the peer with the smaller id starts. A client always starts. */
   onUp(peer: PeerId, step: Step): void {
-    if (this.#config.role === 'client' || this.#config.self < peer) this.#begin(peer, step);
+    if (this.#config.role === 'client' || this.#config.self < peer) this.#startSync(peer, step);
   }
 
   onTimer(step: Step): void {
     const neighbours = this.#membership.neighbours();
     const peer = neighbours[Math.floor(this.#config.random() * neighbours.length)];
-    if (peer !== undefined) this.#begin(peer, step);
-    step.setTimer({ type: 'sync' }, this.#config.timing.syncEveryMs);
+    if (peer !== undefined) this.#startSync(peer, step);
+    step.setTimer({ type: 'sync' }, this.#config.timing.syncIntervalMs);
   }
 
   onRoot(from: PeerId, message: MessageOf<'sync-root'>, step: Step): void {
-    const { digest } = this.#inventory(from);
+    const { digest } = this.#inventoryFor(from);
     if (message.root !== digest.root) step.send(from, { type: 'sync-buckets', buckets: [...digest.buckets] });
     this.#watches.onRoot(from, message.watches, step);
     this.#members.onRoot(from, message.members, step);
   }
 
   onBuckets(from: PeerId, message: MessageOf<'sync-buckets'>, step: Step): void {
-    const mine = this.#inventory(from).digest.buckets;
-    const buckets = mine.flatMap((hash, bucket) => (hash === message.buckets[bucket] ? [] : [bucket]));
+    const localHashes = this.#inventoryFor(from).digest.buckets;
+    const buckets = localHashes.flatMap((hash, bucket) => (hash === message.buckets[bucket] ? [] : [bucket]));
     if (buckets.length > 0) this.#sendEntries(from, buckets, true, step);
   }
 
   onEntries(from: PeerId, message: MessageOf<'sync-entries'>, step: Step): void {
-    const theirs = new Map(message.entries.map(({ task, stamp }) => [task, stamp]));
-    const wanted = new Set(message.buckets);
-    const { listed } = this.#inventory(from);
-    const mine = listed.filter(({ task }) => wanted.has(bucketOf(task)));
-    const last = this.#sendTurn(
+    const remoteStamps = new Map(message.entries.map(({ task, stamp }) => [task, stamp]));
+    const bucketSet = new Set(message.buckets);
+    const { stamps } = this.#inventoryFor(from);
+    const localStamps = stamps.filter(({ task }) => bucketSet.has(bucketOf(task)));
+    const lastBucket = this.#sendBatch(
       from,
-      mine.filter((one) => this.#isLacked(from, one, theirs, step)),
-      theirs,
+      localStamps.filter((local) => this.#isNeededBy(from, local, remoteStamps, step)),
+      remoteStamps,
       step,
     );
-    const done = message.buckets.filter((bucket) => bucket <= last);
-    const left = message.buckets.filter((bucket) => bucket > last);
-    if (message.reply && isBehind(mine, message, last)) this.#sendEntries(from, done, false, step);
-    if (left.length > 0) this.#sendEntries(from, left, true, step);
+    const sentBuckets = message.buckets.filter((bucket) => bucket <= lastBucket);
+    const remainingBuckets = message.buckets.filter((bucket) => bucket > lastBucket);
+    if (message.reply && isBehind(localStamps, message, lastBucket)) this.#sendEntries(from, sentBuckets, false, step);
+    if (remainingBuckets.length > 0) this.#sendEntries(from, remainingBuckets, true, step);
   }
 
   /**
-   * Whether the other peer lacks this task or has an older state. Of an old task it gets only the end, since it would
-   * refuse the record.
+   * Whether the remote peer lacks this task or has an older state. For an old task it needs only the tombstone, because
+   * it would reject the record.
    */
-  #isLacked(by: PeerId, { task, stamp }: Listed, theirs: ReadonlyMap<TaskId, Stamp | null>, step: Step): boolean {
-    const known = theirs.get(task);
-    if (known !== undefined) return compareMaybeStamps(stamp, known) > 0;
+  #isNeededBy(
+    peer: PeerId,
+    { task, stamp }: TaskStamp,
+    remoteStamps: ReadonlyMap<TaskId, Stamp | null>,
+    step: Step,
+  ): boolean {
+    const remoteStamp = remoteStamps.get(task);
+    if (remoteStamp !== undefined) return compareMaybeStamps(stamp, remoteStamp) > 0;
     const entry = this.#catalogue.get(task);
     if (entry === undefined || !isOld(entry.task, step, this.#config.timing)) return true;
-    return isTerminal(entry.state) && this.#membership.areBothPeers(by);
+    return isTerminal(entry.state) && this.#membership.areBothPeers(peer);
   }
 
-  /** Sends whole buckets until the turn is full. Returns the last bucket that was sent completely. */
-  #sendTurn(to: PeerId, lacking: readonly Listed[], theirs: ReadonlyMap<TaskId, Stamp | null>, step: Step): number {
+  /** Sends whole buckets until the batch is full. Returns the last bucket that was sent completely. */
+  #sendBatch(
+    to: PeerId,
+    needed: readonly TaskStamp[],
+    remoteStamps: ReadonlyMap<TaskId, Stamp | null>,
+    step: Step,
+  ): number {
     let bytes = 0;
     let tasks = 0;
     let bucket = 0;
-    for (const { task } of lacking) {
-      const isNext = bucketOf(task) > bucket;
-      if (isNext && (bytes >= turn.bytes || tasks >= turn.tasks)) return bucket;
+    for (const { task } of needed) {
+      const isNewBucket = bucketOf(task) > bucket;
+      if (isNewBucket && (bytes >= batchLimit.bytes || tasks >= batchLimit.tasks)) return bucket;
       bucket = bucketOf(task);
       tasks += 1;
-      bytes += this.#sendTask(to, task, theirs.has(task), step);
+      bytes += this.#sendTask(to, task, remoteStamps.has(task), step);
     }
     return bucketCount - 1;
   }
@@ -123,9 +133,9 @@ export class Sync {
   /** Sends everything known about the task. Returns the size of the record in bytes, or 0 if it was not sent. */
   #sendTask(to: PeerId, task: TaskId, isKnown: boolean, step: Step): number {
     const entry = this.#catalogue.get(task);
-    const isRefused = entry === undefined || (!isKnown && isOld(entry.task, step, this.#config.timing));
-    if (isRefused) {
-      this.#catalogue.tellEnd(to, task, step);
+    const needsTombstone = entry === undefined || (!isKnown && isOld(entry.task, step, this.#config.timing));
+    if (needsTombstone) {
+      this.#catalogue.sendTombstone(to, task, step);
       return 0;
     }
     const record = isKnown ? undefined : entry.task.signed;
@@ -135,39 +145,43 @@ export class Sync {
     return record?.bytes.length ?? 0;
   }
 
-  #begin(peer: PeerId, step: Step): void {
-    const { root } = this.#inventory(peer).digest;
+  #startSync(peer: PeerId, step: Step): void {
+    const { root } = this.#inventoryFor(peer).digest;
     step.send(peer, { type: 'sync-root', root, watches: this.#watches.digest, members: this.#members.digest });
   }
 
   #sendEntries(to: PeerId, buckets: readonly number[], reply: boolean, step: Step): void {
-    const wanted = new Set(buckets);
-    const all = this.#inventory(to).listed.filter(({ task }) => wanted.has(bucketOf(task)));
-    // The list is sorted by id, and so by bucket. A bucket that is not listed in full must not be named, or the other
-    // peer would take its unlisted tasks for missing.
-    const cut = all[Limits.syncEntries]?.task;
-    const isListed = (bucket: number): boolean => cut === undefined || bucket < bucketOf(cut);
-    const entries = all.filter(({ task }) => isListed(bucketOf(task))).map(({ task, stamp }) => ({ task, stamp }));
-    step.send(to, { type: 'sync-entries', buckets: buckets.filter(isListed), entries, reply });
+    const bucketSet = new Set(buckets);
+    const stamps = this.#inventoryFor(to).stamps.filter(({ task }) => bucketSet.has(bucketOf(task)));
+    // The list is sorted by id, and therefore by bucket. Omit any bucket that the limit truncates. Otherwise the remote
+    // peer would treat the truncated tasks as missing.
+    const firstOmitted = stamps[Limits.syncEntries]?.task;
+    const isComplete = (bucket: number): boolean => firstOmitted === undefined || bucket < bucketOf(firstOmitted);
+    const entries = stamps.filter(({ task }) => isComplete(bucketOf(task))).map(({ task, stamp }) => ({ task, stamp }));
+    step.send(to, { type: 'sync-entries', buckets: buckets.filter(isComplete), entries, reply });
   }
 
-  #inventory(of: PeerId): Inventory {
-    const withPruned = this.#membership.areBothPeers(of);
+  #inventoryFor(peer: PeerId): Inventory {
+    const withPruned = this.#membership.areBothPeers(peer);
     const { revision } = this.#catalogue;
-    const known = this.#inventories.get(withPruned);
-    if (known?.revision === revision) return known;
-    const listed = this.#catalogue.listed(withPruned);
-    const inventory: Inventory = { revision, listed, digest: digestOf(listed, known?.digest) };
+    const cached = this.#inventories.get(withPruned);
+    if (cached?.revision === revision) return cached;
+    const listed = this.#catalogue.listStamps(withPruned);
+    const inventory: Inventory = { revision, stamps: listed, digest: digestOf(listed, cached?.digest) };
     this.#inventories.set(withPruned, inventory);
     return inventory;
   }
 }
 
-/** Whether the sender has newer states than this peer in the buckets up to `last`. */
-function isBehind(mine: readonly Listed[], { entries }: MessageOf<'sync-entries'>, last: number): boolean {
-  const known = new Map(mine.map(({ task, stamp }) => [task, stamp]));
+/** Whether the sender has newer states than this peer in the buckets up to `lastBucket`. */
+function isBehind(
+  localStamps: readonly TaskStamp[],
+  { entries }: MessageOf<'sync-entries'>,
+  lastBucket: number,
+): boolean {
+  const stampByTask = new Map(localStamps.map(({ task, stamp }) => [task, stamp]));
   return entries.some(({ task, stamp }) => {
-    const here = known.get(task);
-    return bucketOf(task) <= last && (here === undefined || compareMaybeStamps(here, stamp) < 0);
+    const localStamp = stampByTask.get(task);
+    return bucketOf(task) <= lastBucket && (localStamp === undefined || compareMaybeStamps(localStamp, stamp) < 0);
   });
 }

@@ -1,54 +1,57 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
-import { toBytes } from '../../../protocol/values/cbor.ts';
+import { encodeCbor } from '../../../protocol/values/cbor.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
-import { byText } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
 
 /** The last known edit of each watch. */
-export type Entries = ReadonlyMap<WatchKey, WatchEntry>;
+export type WatchEntries = ReadonlyMap<WatchKey, WatchEntry>;
 
 /**
- * The later edit wins. The content decides only if one peer made two edits with the same count, which takes a damaged
- * disk or a hostile member.
+ * Orders edits so that the later edit wins. The content hash breaks a tie, which requires one peer to have used an edit
+ * count twice: a damaged disk or a hostile member.
  */
 const compareEntries = (a: WatchEntry, b: WatchEntry): number =>
-  compareEdits(a.edit, b.edit) || byText(hashOf(a), hashOf(b));
+  compareEdits(a.edit, b.edit) || compareStrings(hashOf(a), hashOf(b));
 
-/** Adds what is newer. Returns the same entries if nothing is. */
-export function merged(known: Entries, others: readonly WatchEntry[]): Entries {
-  const news = others.filter((entry) => isConsistent(entry) && isNewer(entry, known.get(entry.key)));
-  if (news.length === 0) return known;
-  const all = new Map(known);
-  for (const entry of news) if (isNewer(entry, all.get(entry.key))) all.set(entry.key, entry);
-  return new Map([...latest(all, true), ...latest(all, false)].map((entry) => [entry.key, entry]));
+/** Merges the newer entries of `incoming`. Returns the same map object if nothing is newer. */
+export function mergeWatchEntries(current: WatchEntries, incoming: readonly WatchEntry[]): WatchEntries {
+  const newer = incoming.filter((entry) => isConsistent(entry) && isNewer(entry, current.get(entry.key)));
+  if (newer.length === 0) return current;
+  const entries = new Map(current);
+  for (const entry of newer) if (isNewer(entry, entries.get(entry.key))) entries.set(entry.key, entry);
+  return new Map(
+    [...newestEntries(entries, true), ...newestEntries(entries, false)].map((entry) => [entry.key, entry]),
+  );
 }
 
-/** Whether the key is that of the watch. Only a hostile member sends another. */
+/** Whether the entry's key matches its watch. Only a hostile member sends a mismatch. */
 const isConsistent = ({ key, watch }: WatchEntry): boolean => watch === null || watchKeyOf(watch) === key;
 
-const isNewer = (entry: WatchEntry, known: WatchEntry | undefined): boolean =>
-  known === undefined || compareEntries(entry, known) > 0;
+const isNewer = (entry: WatchEntry, existing: WatchEntry | undefined): boolean =>
+  existing === undefined || compareEntries(entry, existing) > 0;
 
 /**
- * The watches, or the removals, with the latest edits, up to the limit. All peers agree on which these are. A PC that
- * was off while 200 others were removed can bring a removed watch back.
+ * Returns the most recently edited watches (or removals, if `isWatched` is false), up to the limit. All peers select
+ * the same entries. Removals are evicted too, so a PC that was offline during 200 removals can resurrect a removed
+ * watch.
  */
-const latest = (all: Entries, isWatched: boolean): readonly WatchEntry[] =>
-  [...all.values()]
+const newestEntries = (entries: WatchEntries, isWatched: boolean): readonly WatchEntry[] =>
+  [...entries.values()]
     .filter(({ watch }) => (watch !== null) === isWatched)
     .sort((a, b) => compareEntries(b, a))
     .slice(0, Limits.watches);
 
-/** The entries that another peer with `theirs` lacks. */
-export function lackedBy(theirs: readonly WatchEntry[], mine: Entries): readonly WatchEntry[] {
-  const known = new Map(theirs.map((entry) => [entry.key, entry]));
-  return [...mine.values()].filter((entry) => isNewer(entry, known.get(entry.key)));
+/** Returns the local entries that are missing or outdated in `remote`. */
+export function entriesMissingFrom(remote: readonly WatchEntry[], local: WatchEntries): readonly WatchEntry[] {
+  const remoteByKey = new Map(remote.map((entry) => [entry.key, entry]));
+  return [...local.values()].filter((entry) => isNewer(entry, remoteByKey.get(entry.key)));
 }
 
-/** One hash of all entries. Empty if there are none. */
-export const digestOf = (entries: Entries): string =>
-  entries.size === 0 ? '' : hashOf([...entries.values()].sort((a, b) => byText(a.key, b.key)));
+/** Returns a hash of all entries, or an empty string if there are none. */
+export const watchDigestOf = (entries: WatchEntries): string =>
+  entries.size === 0 ? '' : hashOf([...entries.values()].sort((a, b) => compareStrings(a.key, b.key)));
 
-const hashOf = (value: unknown): string => bytesToHex(sha256(toBytes(value)));
+const hashOf = (value: unknown): string => bytesToHex(sha256(encodeCbor(value)));

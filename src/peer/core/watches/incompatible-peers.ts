@@ -6,26 +6,26 @@ import type { Step } from '../step/step.ts';
 
 type Introduction = MessageOf<'incompatible-peer'>;
 
-interface Known {
+interface IncompatiblePeer {
   readonly introduction: Introduction;
   readonly polls: ReadonlySet<string>;
-  /** Whether it has greeted this peer. If not, another peer has told this one about it. */
-  readonly hasGreeted: boolean;
-  readonly firstAt: MonoMs;
-  readonly lastAt: MonoMs;
+  /** True if the peer contacted this peer directly. False if another peer relayed the introduction. */
+  readonly isDirect: boolean;
+  readonly firstSeenAt: MonoMs;
+  readonly lastSeenAt: MonoMs;
 }
 
-const mostKnown = 100;
+const maxTrackedPeers = 100;
 
 /**
- * Members whose program has no protocol in common with this one. Neither half of the mesh knows the tasks of the other,
- * so both would work on each labelled issue. Therefore the older half leaves to the newer one what that can read. The
- * first version did not do this, so a newer program gives way to it.
+ * Tracks members that share no protocol version with this peer. The two halves of such a mesh cannot see each other's
+ * tasks, so both would work on each labelled issue. To prevent that, the older half stops polling the repositories that
+ * the newer half can read. The first release lacks this logic, so newer releases yield to it instead.
  */
 export class IncompatiblePeers {
   readonly #timing: Timing;
   readonly #membership: Membership;
-  readonly #known = new Map<PeerId, Known>();
+  readonly #peers = new Map<PeerId, IncompatiblePeer>();
 
   constructor(timing: Timing, membership: Membership) {
     this.#timing = timing;
@@ -33,52 +33,56 @@ export class IncompatiblePeers {
   }
 
   get size(): number {
-    return this.#known.size;
+    return this.#peers.size;
   }
 
-  /** Other peers of this half may not be able to reach it, so they are told. */
+  /** Records a direct introduction and relays it to the neighbours, which may be unable to reach that peer. */
   onGreeting(introduction: Introduction, step: Step): void {
-    this.#keep(introduction, true, step.monoMs);
+    this.#record(introduction, true, step.monoMs);
     step.sendAll(this.#membership.neighbours(), introduction);
   }
 
-  onTold(introduction: Introduction, step: Step): void {
-    // Otherwise, two peers could remind each other for ever of one that is gone.
-    if (this.#known.get(introduction.peer)?.hasGreeted !== true) this.#keep(introduction, false, step.monoMs);
+  onRelayed(introduction: Introduction, step: Step): void {
+    // Ignore a relay about a directly known peer. Otherwise two peers could keep refreshing each other's entry for a
+    // peer that is gone.
+    if (this.#peers.get(introduction.peer)?.isDirect !== true) this.#record(introduction, false, step.monoMs);
   }
 
-  /** This peer has a link to another one. After a restart, that one no longer knows what it was told. */
+  /** Resends the direct introductions to a newly linked peer, which loses them when it restarts. */
   onPeerUp(peer: PeerId, step: Step): void {
-    this.#known.delete(peer);
-    for (const { introduction, hasGreeted } of this.#known.values()) if (hasGreeted) step.send(peer, introduction);
+    this.#peers.delete(peer);
+    for (const { introduction, isDirect } of this.#peers.values()) if (isDirect) step.send(peer, introduction);
   }
 
-  #keep(introduction: Introduction, hasGreeted: boolean, now: MonoMs): void {
+  #record(introduction: Introduction, isDirect: boolean, now: MonoMs): void {
     const { peer, polls } = introduction;
-    const firstAt = this.#known.get(peer)?.firstAt ?? now;
-    this.#known.delete(peer);
-    this.#known.set(peer, { introduction, polls: new Set(polls), hasGreeted, firstAt, lastAt: now });
-    for (const oldest of [...this.#known.keys()].slice(0, -mostKnown)) this.#known.delete(oldest);
+    const firstSeenAt = this.#peers.get(peer)?.firstSeenAt ?? now;
+    this.#peers.delete(peer);
+    this.#peers.set(peer, { introduction, polls: new Set(polls), isDirect, firstSeenAt, lastSeenAt: now });
+    for (const oldest of [...this.#peers.keys()].slice(0, -maxTrackedPeers)) this.#peers.delete(oldest);
   }
 
   prune(now: MonoMs): void {
-    for (const [peer, { lastAt }] of this.#known)
-      if (now - lastAt >= this.#timing.incompatibleGoneMs) this.#known.delete(peer);
+    for (const [peer, { lastSeenAt }] of this.#peers)
+      if (now - lastSeenAt >= this.#timing.incompatibleGoneMs) this.#peers.delete(peer);
   }
 
-  /** Which of them reads the repository instead of this half of the mesh. `id` is that of `pollIdOf`. */
+  /**
+   * Returns the incompatible peer that polls the repository instead of this half of the mesh, or null. `id` comes from
+   * `pollIdOf`.
+   */
   readerOf(id: string, now: MonoMs): PeerId | null {
-    // A peer that has just started does not know yet what it can read.
-    const isNew = ({ firstAt }: Known): boolean => now - firstAt < this.#timing.incompatibleSettleMs;
-    for (const [peer, known] of this.#known) if (known.polls.has(id) || isNew(known)) return peer;
+    // A peer that has just started does not know yet what it can read, so assume that it reads everything.
+    const isNew = ({ firstSeenAt }: IncompatiblePeer): boolean => now - firstSeenAt < this.#timing.incompatibleSettleMs;
+    for (const [peer, tracked] of this.#peers) if (tracked.polls.has(id) || isNew(tracked)) return peer;
     return null;
   }
 
   nameOf(peer: PeerId): string | null {
-    return this.#known.get(peer)?.introduction.name ?? null;
+    return this.#peers.get(peer)?.introduction.name ?? null;
   }
 
   has(peer: PeerId): boolean {
-    return this.#known.has(peer);
+    return this.#peers.has(peer);
   }
 }

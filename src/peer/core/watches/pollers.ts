@@ -2,41 +2,44 @@ import { rankByHash } from '../../../election/electorate.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import { pollIdOf, type WatchKey } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { Reader } from '../mesh/roster.ts';
+import type { PollerCandidate } from '../mesh/roster.ts';
 import type { CoreConfig, WatchView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { Entries } from './entries.ts';
+import type { WatchEntries } from './entries.ts';
 import type { IncompatiblePeers } from './incompatible-peers.ts';
 import type { Watches } from './watches.ts';
 
-/** Everything that decides which peer polls. */
-interface Basis {
-  readonly entries: Entries;
+/** The inputs that determine which peer polls. They are compared by identity to detect changes. */
+interface PollerInputs {
+  readonly entries: WatchEntries;
   readonly readable: ReadonlySet<WatchKey>;
-  readonly readers: readonly Reader[];
+  readonly readers: readonly PollerCandidate[];
   readonly isLeaving: boolean;
-  /** The repositories that are left to peers with a newer program, as text. */
+  /** The incompatible peer that polls each repository, joined into one string for comparison. */
   readonly left: string;
 }
 
-const nobody: readonly Reader[] = [];
-const nothing: ReadonlySet<WatchKey> = new Set();
+const noReaders: readonly PollerCandidate[] = [];
+const noKeys: ReadonlySet<WatchKey> = new Set();
 
 /**
- * Which peer polls each watched repository: of the live peers whose adverts say that they can read it, the first in the
- * order of rendezvous hashing. Peers that know the same adverts choose the same one. For a moment two may poll, or
- * none, which does no harm: submitting a known key returns the existing task. `IncompatiblePeers` come before all others.
+ * Chooses the poller of each watched repository by rendezvous hashing among the live peers that advertise read access.
+ * Peers with the same adverts choose the same poller. Briefly there may be two pollers or none. That is harmless,
+ * because submitting a known key returns the existing task. `IncompatiblePeers` take precedence over all other peers.
  */
 export class Pollers {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
   readonly #watches: Watches;
   readonly #incompatible: IncompatiblePeers;
-  #readable = nothing;
-  /** When this peer last started or woke up, if others may have worked before that. */
-  #missedUntil: MonoMs | null = null;
-  #basis: Basis;
-  /** The watched repositories that this peer can read and does not leave to a newer program. Its advert lists them. */
+  #readable = noKeys;
+  /**
+   * When this peer last started or woke up. It may have missed tasks before then, so it waits `pollAfterMs` before it
+   * polls.
+   */
+  #resumedAt: MonoMs | null = null;
+  #inputs: PollerInputs;
+  /** Poll ids for this peer's advert: the watched repositories that it can read and that no incompatible peer polls. */
   #polls: readonly string[] = [];
   #pollers: ReadonlyMap<WatchKey, PeerId> = new Map();
 
@@ -51,38 +54,41 @@ export class Pollers {
     this.#membership = membership;
     this.#watches = watches;
     this.#incompatible = incompatible;
-    this.woke(now);
-    this.#basis = this.#currentBasis(now);
+    this.onWake(now);
+    this.#inputs = this.#currentInputs(now);
   }
 
   get polls(): readonly string[] {
     return this.#polls;
   }
 
-  /** This PC can read these watched repositories, and no others. */
-  note(keys: readonly WatchKey[]): void {
+  /** Replaces the set of watched repositories that this PC can read. */
+  setReadable(keys: readonly WatchKey[]): void {
     this.#readable = new Set(keys);
   }
 
-  /** Also called at the start. A peer that has never met another one has missed nothing. */
-  woke(now: MonoMs): void {
-    if (this.#membership.knownPeers.size > 0) this.#missedUntil = now;
+  /**
+   * Delays polling after a wake-up or a start. A peer that has never met another peer has missed nothing and need not
+   * wait.
+   */
+  onWake(now: MonoMs): void {
+    if (this.#membership.knownPeers.size > 0) this.#resumedAt = now;
   }
 
-  /** Called after every step. */
-  consider(step: Step): void {
-    const before = this.#basis;
-    const basis = this.#currentBasis(step.monoMs);
-    const isSame = (Object.keys(basis) as (keyof Basis)[]).every((part) => basis[part] === before[part]);
+  /** Recomputes the pollers if their inputs changed. Called after every step. */
+  update(step: Step): void {
+    const previous = this.#inputs;
+    const inputs = this.#currentInputs(step.monoMs);
+    const isSame = (Object.keys(inputs) as (keyof PollerInputs)[]).every((field) => inputs[field] === previous[field]);
     if (isSame) return;
-    this.#basis = basis;
-    const pollers = this.#choose(basis, step.monoMs);
+    this.#inputs = inputs;
+    const pollers = this.#choosePollers(inputs, step.monoMs);
     const isChanged =
-      basis.entries !== before.entries ||
+      inputs.entries !== previous.entries ||
       pollers.size !== this.#pollers.size ||
       [...pollers].some(([key, peer]) => this.#pollers.get(key) !== peer);
     this.#pollers = pollers;
-    this.#polls = [...basis.readable]
+    this.#polls = [...inputs.readable]
       .filter((key) => this.#watches.get(key) !== null)
       .map(pollIdOf)
       .filter((id) => this.#incompatible.readerOf(id, step.monoMs) === null)
@@ -90,7 +96,7 @@ export class Pollers {
     if (isChanged) step.emit({ type: 'watches' });
   }
 
-  /** Sorted by key. */
+  /** Returns each watch with its poller, sorted by key. */
   views(): readonly WatchView[] {
     return this.#watches.all().map(({ key, watch }) => {
       const peer = this.#pollers.get(key);
@@ -101,36 +107,36 @@ export class Pollers {
     });
   }
 
-  #choose({ readable, readers, isLeaving }: Basis, now: MonoMs): ReadonlyMap<WatchKey, PeerId> {
+  #choosePollers({ readable, readers, isLeaving }: PollerInputs, now: MonoMs): ReadonlyMap<WatchKey, PeerId> {
     const { self } = this.#config;
     return new Map(
       this.#watches.all().flatMap(({ key }) => {
         const id = pollIdOf(key);
-        const other = this.#incompatible.readerOf(id, now);
-        if (other !== null) return [[key, other] as const];
-        const others = readers.flatMap(({ peer, polls }) => (polls.has(id) ? [peer] : []));
-        const [first] = rankByHash(readable.has(key) && !isLeaving ? [self, ...others] : others, key);
-        return first === undefined ? [] : [[key, first] as const];
+        const incompatiblePoller = this.#incompatible.readerOf(id, now);
+        if (incompatiblePoller !== null) return [[key, incompatiblePoller] as const];
+        const remoteReaders = readers.flatMap(({ peer, polls }) => (polls.has(id) ? [peer] : []));
+        const [poller] = rankByHash(readable.has(key) && !isLeaving ? [self, ...remoteReaders] : remoteReaders, key);
+        return poller === undefined ? [] : [[key, poller] as const];
       }),
     );
   }
 
-  #currentBasis(now: MonoMs): Basis {
-    const left = (): string =>
+  #currentInputs(now: MonoMs): PollerInputs {
+    const joinIncompatiblePollers = (): string =>
       this.#watches
         .all()
         .map(({ key }) => this.#incompatible.readerOf(pollIdOf(key), now))
         .join();
     return {
       entries: this.#watches.entries,
-      readable: this.#isUpToDate(now) ? this.#readable : nothing,
-      readers: this.#watches.entries.size === 0 ? nobody : this.#membership.readers(),
+      readable: this.#isUpToDate(now) ? this.#readable : noKeys,
+      readers: this.#watches.entries.size === 0 ? noReaders : this.#membership.pollerCandidates(),
       isLeaving: this.#membership.isLeaving(this.#config.self),
-      left: this.#incompatible.size === 0 ? '' : left(),
+      left: this.#incompatible.size === 0 ? '' : joinIncompatiblePollers(),
     };
   }
 
   #isUpToDate(now: MonoMs): boolean {
-    return this.#missedUntil === null || now - this.#missedUntil >= this.#config.timing.pollAfterMs;
+    return this.#resumedAt === null || now - this.#resumedAt >= this.#config.timing.pollAfterMs;
   }
 }

@@ -2,109 +2,113 @@ import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import type { Draft } from '../../../protocol/record.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type PullFacts, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
-import { type Catalogue, type Entry, hasPublishedSession } from '../tasks/catalogue.ts';
-import { keptUntil, savedWorkOf } from '../tasks/saved-work.ts';
+import { type Catalogue, type CatalogueEntry, hasPublishedSession } from '../tasks/catalogue.ts';
+import { savedWorkOf, workExpiryOf } from '../tasks/saved-work.ts';
 import type { Watches } from './watches.ts';
 
 type Now = Pick<Step, 'wallMs'>;
 
 /**
- * The state of the mesh's pull requests. Pollers repeat it from time to time, so only a merge or a close is stored: see
- * `Resolutions`. It is shown to people, and tells how long the session of a published task is kept for follow-ups.
+ * Caches the state of the mesh's pull requests. Pollers rebroadcast it periodically, so only a merge or a close is
+ * persisted: see `Resolutions`. The state is shown to users, and determines how long a published task's session is kept
+ * for follow-ups.
  */
 export class Pulls {
   readonly #timing: Timing;
   readonly #catalogue: Catalogue;
   readonly #watches: Watches;
-  /** Oldest news first. */
-  readonly #known = new Map<string, PullFacts>();
+  /** Ordered by last update, oldest first. */
+  readonly #byId = new Map<string, PullRequestStatus>();
 
   constructor(timing: Timing, catalogue: Catalogue, watches: Watches) {
     this.#timing = timing;
     this.#catalogue = catalogue;
     this.#watches = watches;
-    for (const pull of catalogue.all().flatMap(storedPull)) this.#known.set(pullIdOf(pull), pull);
+    for (const pull of catalogue.all().flatMap(restorePull)) this.#byId.set(pullIdOf(pull), pull);
   }
 
-  all(): readonly PullFacts[] {
-    return [...this.#known.values()];
+  all(): readonly PullRequestStatus[] {
+    return [...this.#byId.values()];
   }
 
-  /** Returns the tasks whose pull request has changed. */
-  learn(pulls: readonly PullFacts[], step: Step): readonly Entry[] {
-    const news = pulls.filter((pull) => pull.at > (this.#known.get(pullIdOf(pull))?.at ?? 0));
-    const changed = new Set(news.filter((pull) => isOther(pull, this.#known.get(pullIdOf(pull)))).map(pullIdOf));
-    for (const pull of news) {
-      this.#known.delete(pullIdOf(pull));
-      this.#known.set(pullIdOf(pull), pull);
+  /** Merges newer pull request states. Returns the tasks whose pull request changed. */
+  merge(pulls: readonly PullRequestStatus[], step: Step): readonly CatalogueEntry[] {
+    const newer = pulls.filter((pull) => pull.at > (this.#byId.get(pullIdOf(pull))?.at ?? 0));
+    const changed = new Set(newer.filter((pull) => hasChanged(pull, this.#byId.get(pullIdOf(pull)))).map(pullIdOf));
+    for (const pull of newer) {
+      this.#byId.delete(pullIdOf(pull));
+      this.#byId.set(pullIdOf(pull), pull);
     }
-    for (const id of this.#known.keys()) {
-      if (this.#known.size <= Limits.pulls) break;
-      this.#known.delete(id);
+    for (const id of this.#byId.keys()) {
+      if (this.#byId.size <= Limits.pulls) break;
+      this.#byId.delete(id);
     }
     if (changed.size === 0) return [];
-    const entries = this.#catalogue.all().filter((entry) => changed.has(idFor(entry) ?? ''));
+    const entries = this.#catalogue.all().filter((entry) => changed.has(pullIdForTask(entry) ?? ''));
     for (const { task } of entries) step.emit({ type: 'task', task: task.id });
     return entries;
   }
 
-  /** Null if the task has no pull request, or no peer has told its state. */
-  of(entry: Entry): PullFacts | null {
-    return this.#known.get(idFor(entry) ?? '') ?? null;
+  /** Returns the state of the task's pull request, or null if there is none or no peer has reported it. */
+  stateOf(entry: CatalogueEntry): PullRequestStatus | null {
+    return this.#byId.get(pullIdForTask(entry) ?? '') ?? null;
   }
 
-  /** Whether the task is about a pull request that people may still review. */
-  isUnderReview(entry: Entry, now: Now): boolean {
-    const id = idFor(entry);
-    if (id === null || now.wallMs >= keptUntil(entry, this.#timing)) return false;
-    return (this.#known.get(id)?.state ?? 'open') === 'open';
+  /** Whether the task has a pull request that may still get reviews. */
+  isUnderReview(entry: CatalogueEntry, now: Now): boolean {
+    const id = pullIdForTask(entry);
+    if (id === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
+    return (this.#byId.get(id)?.state ?? 'open') === 'open';
   }
 
   /**
-   * The task whose session the next follow-up continues, for each pull request that may get one. Only the pollers of
-   * watched repositories submit follow-ups. A pull request counts as open until a poller says otherwise.
+   * Maps each pull request that may get a follow-up to the task whose session the follow-up would continue. Only
+   * watched repositories get follow-ups. A pull request counts as open until a poller reports otherwise.
    */
-  continuable(now: Now): ReadonlyMap<string, Entry> {
-    const found = new Map<string, Entry>();
+  continuableTasks(now: Now): ReadonlyMap<string, CatalogueEntry> {
+    const tasksByPull = new Map<string, CatalogueEntry>();
     for (const entry of this.#catalogue.all()) {
-      if (!hasPublishedSession(entry.state) || now.wallMs >= keptUntil(entry, this.#timing)) continue;
-      const id = idFor(entry);
+      if (!hasPublishedSession(entry.state) || now.wallMs >= workExpiryOf(entry, this.#timing)) continue;
+      const id = pullIdForTask(entry);
       const { repository } = entry.task.body;
       if (id === null || repository.type !== 'github' || this.#watches.get(watchKeyOf(repository)) === null) continue;
-      if ((this.#known.get(id)?.state ?? 'open') === 'open') found.set(id, entry);
+      if ((this.#byId.get(id)?.state ?? 'open') === 'open') tasksByPull.set(id, entry);
     }
-    return found;
+    return tasksByPull;
   }
 
-  /** What a follow-up continues. Null for any other task, or if no session is kept. */
+  /** Returns the saved session that a follow-up continues. Returns null for other tasks, or if no session is kept. */
   sessionFor({ source, repository }: Pick<Draft, 'source' | 'repository'>, now: Now): SavedWork | null {
     if (source.type !== 'pull' || repository.type !== 'github') return null;
     const id = pullIdOf({ repository: watchKeyOf(repository), number: source.number });
-    const last = this.continuable(now).get(id);
-    return last === undefined ? null : savedWorkOf(last);
+    const previousTask = this.continuableTasks(now).get(id);
+    return previousTask === undefined ? null : savedWorkOf(previousTask);
   }
 }
 
-const isOther = (a: PullFacts, b: PullFacts | undefined): boolean =>
+const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
-  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt'] as const).some((fact) => a[fact] !== b[fact]);
+  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt'] as const).some((field) => a[field] !== b[field]);
 
-function pullOf({ task, state: { phase } }: Entry): Pick<PullFacts, 'repository' | 'number'> | null {
+function pullRefOf({
+  task,
+  state: { phase },
+}: CatalogueEntry): Pick<PullRequestStatus, 'repository' | 'number'> | null {
   const { repository } = task.body;
   if (phase.name !== 'done' || phase.result.pullRequest === null || repository.type !== 'github') return null;
   return { repository: watchKeyOf(repository), number: phase.result.pullRequest.number };
 }
 
-function idFor(entry: Entry): string | null {
-  const pull = pullOf(entry);
+function pullIdForTask(entry: CatalogueEntry): string | null {
+  const pull = pullRefOf(entry);
   return pull && pullIdOf(pull);
 }
 
-/** The state of a pull request that was merged or closed before this peer started. */
-function storedPull(entry: Entry): readonly PullFacts[] {
-  const pull = pullOf(entry);
+/** Rebuilds the state of a merged or closed pull request from the task's persisted resolution. */
+function restorePull(entry: CatalogueEntry): readonly PullRequestStatus[] {
+  const pull = pullRefOf(entry);
   if (pull === null || entry.resolution === null) return [];
   const { state, at, by } = entry.resolution;
   if (state !== 'merged' && state !== 'closed') return [];

@@ -1,43 +1,44 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { byText, type CommandId, type PeerId } from '../../../protocol/values/ids.ts';
+import { type CommandId, compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type Watch, type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { DurableRecord, Stored } from '../step/stored.ts';
-import { digestOf, type Entries, lackedBy, merged } from './entries.ts';
+import type { DurableRecord, StoredState } from '../step/stored.ts';
+import { entriesMissingFrom, mergeWatchEntries, type WatchEntries, watchDigestOf } from './entries.ts';
 
 /**
- * The watched repositories: a small map that every peer holds. The last edit of an entry wins, in an order that needs
- * no clock: each edit has a higher count than any that its peer knew. A removal is an edit too.
+ * The watched repositories: a small last-writer-wins map that every peer replicates. Edits are ordered by a Lamport
+ * counter, so no clock is needed. A removal is also an edit.
  *
- * An edit is gossiped at once. Sync compares one hash of the whole map, and if it differs, the peers exchange entries:
+ * An edit is gossiped immediately. Sync compares one hash of the whole map, and if it differs, the peers exchange
+ * entries:
  *
  *   A ─sync-root→ B ─watches→ A ─watches that B lacks→ B
  *
- * A client gets them too, for as long as its command runs.
+ * A client also receives the watches while its command runs.
  */
 export class Watches {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
-  #entries: Entries;
-  /** Computed when needed. Null after a change. */
+  #entries: WatchEntries;
+  /** Computed lazily. Null after a change. */
   #digest: string | null = null;
 
-  constructor(config: CoreConfig, membership: Membership, { watches }: Pick<Stored, 'watches'>) {
+  constructor(config: CoreConfig, membership: Membership, { watches }: Pick<StoredState, 'watches'>) {
     this.#config = config;
     this.#membership = membership;
-    this.#entries = merged(new Map(), watches);
+    this.#entries = mergeWatchEntries(new Map(), watches);
   }
 
   get digest(): string {
-    this.#digest ??= digestOf(this.#entries);
+    this.#digest ??= watchDigestOf(this.#entries);
     return this.#digest;
   }
 
-  /** A new object after each change. */
-  get entries(): Entries {
+  /** The map is replaced on every change, so callers can compare it by identity. */
+  get entries(): WatchEntries {
     return this.#entries;
   }
 
@@ -45,11 +46,11 @@ export class Watches {
     return this.#entries.get(key)?.watch ?? null;
   }
 
-  /** Sorted by key. */
+  /** Returns the active watches, sorted by key. */
   all(): readonly { readonly key: WatchKey; readonly watch: Watch }[] {
     return [...this.#entries.values()]
       .flatMap(({ key, watch }) => (watch === null ? [] : [{ key, watch }]))
-      .sort((a, b) => byText(a.key, b.key));
+      .sort((a, b) => compareStrings(a.key, b.key));
   }
 
   watch(id: CommandId, watch: Watch, step: Step): void {
@@ -66,45 +67,45 @@ export class Watches {
     step.reply(id, { type: 'unwatched' });
   }
 
-  /** `root` is the other peer's digest. */
+  /** Sends all entries if the remote digest `root` differs from the local digest. */
   onRoot(from: PeerId, root: string, step: Step): void {
     if (root === this.digest || this.#config.role === 'client') return;
-    // A client has nothing to tell: it starts without watches, and sends its edits itself.
+    // Do not ask a client for a reply: it starts without watches and sends its edits unprompted.
     const reply = this.#membership.areBothPeers(from);
     step.send(from, { type: 'watches', entries: [...this.#entries.values()], reply });
   }
 
   onEntries(from: PeerId, { entries, reply }: MessageOf<'watches'>, step: Step): void {
-    const lacked = reply ? lackedBy(entries, this.#entries) : [];
-    if (lacked.length > 0) step.send(from, { type: 'watches', entries: [...lacked], reply: false });
-    this.learn(entries, step);
+    const missing = reply ? entriesMissingFrom(entries, this.#entries) : [];
+    if (missing.length > 0) step.send(from, { type: 'watches', entries: [...missing], reply: false });
+    this.applyRemote(entries, step);
   }
 
-  learn(entries: readonly WatchEntry[], step: Step): void {
+  applyRemote(entries: readonly WatchEntry[], step: Step): void {
     for (const record of this.#merge(entries)) step.persistLazily(record);
   }
 
-  /** Returns what changes on disk. */
+  /** Merges the entries and returns the records to persist. */
   #merge(entries: readonly WatchEntry[]): readonly DurableRecord[] {
-    const before = this.#entries;
-    this.#entries = merged(before, entries);
-    if (this.#entries === before) return [];
+    const previous = this.#entries;
+    this.#entries = mergeWatchEntries(previous, entries);
+    if (this.#entries === previous) return [];
     this.#digest = null;
-    const changed = [...this.#entries.values()].filter((entry) => entry !== before.get(entry.key));
-    const dropped = [...before.keys()].filter((key) => !this.#entries.has(key));
+    const changed = [...this.#entries.values()].filter((entry) => entry !== previous.get(entry.key));
+    const dropped = [...previous.keys()].filter((key) => !this.#entries.has(key));
     return [
       ...changed.map((entry) => ({ kind: 'watch', key: entry.key, entry }) as const),
       ...dropped.map((key) => ({ kind: 'watch', key, entry: null }) as const),
     ];
   }
 
-  /** The edit is on disk before anybody hears of it, so its number is never used again. */
+  /** Applies a local edit. Persists it before the broadcast, so that its count is never reused. */
   #edit(key: WatchKey, watch: Watch | null, step: Step): void {
     const counts = [...this.#entries.values()].map(({ edit }) => edit.count);
     const entry: WatchEntry = { key, edit: { count: Math.max(0, ...counts) + 1, by: this.#config.self }, watch };
     for (const record of this.#merge([entry])) step.persist(record);
     step.broadcast({ type: 'watch', entry });
-    // A client ends right after its command. What it has sent directly arrives, but its gossip may not.
+    // A client exits right after its command. Its direct messages still arrive, but its gossip may not.
     if (this.#config.role === 'client') {
       step.sendAll(this.#membership.neighbours(), { type: 'watches', entries: [entry], reply: false });
     }

@@ -3,37 +3,40 @@ import type { Cause } from '../../../protocol/causes.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
-/** A single failure may be the task's fault. Failures of two tasks in a row are not. A retry keeps its key. */
-const tasksInARow = 2;
+/**
+ * Number of distinct task keys that must fail in a row before the agent counts as broken. A single failure may be the
+ * task's fault. Retries share a key and count once.
+ */
+const failureThreshold = 2;
 
 /**
- * Tracks whether this PC's agent works at all. An agent that fails within seconds would otherwise fail every task of
- * the mesh in a minute. Only `peer resume` and a restart clear this, because a person has to fix the cause.
+ * Circuit breaker for this PC's agent. Without it, an agent that crashes within seconds would fail every task of the
+ * mesh in a minute. A user has to fix the cause, so there is no timeout: `peer resume` or a restart resets the breaker.
  */
 export class AgentHealth {
-  readonly #died = new Set<TaskKey>();
-  /** A person has said that the agent works, so these tasks are at fault. */
-  readonly #excused = new Set<TaskKey>();
-  #said = '';
+  readonly #crashedTasks = new Set<TaskKey>();
+  /** Tasks whose crashes are ignored, because a user resumed the peer and so confirmed that the agent works. */
+  readonly #ignoredTasks = new Set<TaskKey>();
+  #lastError = '';
 
   onReport(task: TaskKey, report: AgentReport): void {
     if (report.type !== 'failed' && report.type !== 'done') return;
     if (report.type === 'failed' && report.diedAtOnce === true) {
-      if (this.#excused.has(task)) return;
-      this.#died.add(task);
-      this.#said = report.reason.slice(0, Limits.line);
+      if (this.#ignoredTasks.has(task)) return;
+      this.#crashedTasks.add(task);
+      this.#lastError = report.reason.slice(0, Limits.line);
     } else {
-      this.#died.clear();
+      this.#crashedTasks.clear();
     }
   }
 
-  excuse(): void {
-    for (const task of this.#died) this.#excused.add(task);
-    this.#died.clear();
+  reset(): void {
+    for (const task of this.#crashedTasks) this.#ignoredTasks.add(task);
+    this.#crashedTasks.clear();
   }
 
-  /** Null while the agent seems to work. */
-  get trouble(): Cause | null {
-    return this.#died.size < tasksInARow ? null : { code: 'agent-fails', said: this.#said };
+  /** The reason why the agent counts as broken, or null while it seems to work. */
+  get fault(): Cause | null {
+    return this.#crashedTasks.size < failureThreshold ? null : { code: 'agent-fails', said: this.#lastError };
   }
 }

@@ -1,12 +1,12 @@
 import { decline } from '../../../election/placement.ts';
-import type { Answer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/bids.ts';
 import { handoverOf, type TaskBody } from '../../../protocol/record.ts';
 import type { CoreConfig } from '../step/io.ts';
 
 /** Adjusts this peer's bid for a task that continues earlier work. */
-export function forEarlierWork(answer: Answer, body: TaskBody, { self, executor }: CoreConfig): Answer {
+export function adjustBidForEarlierWork(answer: BidAnswer, body: TaskBody, { self, executor }: CoreConfig): BidAnswer {
   if (answer.type !== 'bid' || 'fixes' in executor) return answer;
-  // Only here can the task continue from the work that the last round left.
+  // Bid the maximum: the last round's unsaved work exists only on this PC.
   if (body.unsavedWork?.peer === self) return { ...answer, score: 1 };
   const handover = handoverOf(body);
   if (handover === null) return answer;
@@ -17,6 +17,6 @@ export function forEarlierWork(answer: Answer, body: TaskBody, { self, executor 
       fixes: [`only ${session} continues this conversation: add it to --executor`],
     });
   }
-  // The person is about to close this PC.
+  // Bid the minimum for work handed over from this PC: the user is about to shut it down.
   return body.submitter === self && body.round === 1 ? { ...answer, score: 0 } : answer;
 }

@@ -4,32 +4,32 @@ import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { endOfDay } from '../../../protocol/values/days.ts';
 import type { PeerId, RunId, WallMs } from '../../../protocol/values/ids.ts';
-import { leftUsd } from '../../../protocol/values/money.ts';
+import { remainingUsd } from '../../../protocol/values/money.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { Stored } from '../step/stored.ts';
-import { AgentLimits, later, type Unavailability } from './agent-limits.ts';
-import { isLast, Spending, withCredibleCost } from './spending.ts';
+import type { StoredState } from '../step/stored.ts';
+import { AgentLimits, longerLimit, type Unavailability } from './agent-limits.ts';
+import { isFinalReport, Spending, sanitizeCost } from './spending.ts';
 
-/** The agent of a run, and the most that the run may spend, in USD. */
+/** The agent for a run, and the run's spending limits in USD. */
 export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
 
 /**
- * What this peer can afford: the usage limits of its agents, its own daily budget, and that of the mesh. The first two
- * are strict: when one is used up, the attempts of that agent are handed over. The mesh's budget relies on what other
- * peers report, so it only prevents new attempts. The first agent that may work takes them.
+ * Enforces the usage limits of this peer's agents, its daily budget, and the mesh's daily budget. The first two are
+ * strict: when either is exhausted, the agent's running attempts are handed over. The mesh's budget relies on reports
+ * from other peers, so it only prevents new attempts. New attempts go to the first available agent.
  */
 export class Funds {
   readonly spending: Spending;
   readonly #config: CoreConfig;
-  /** In the order in which they are used. */
+  /** In order of preference. */
   readonly #agents: readonly AgentLimits[];
-  readonly #agentOf = new Map<RunId, AgentLimits>();
-  /** Runs whose limit is what was left of the daily budget, and that amount in USD. */
+  readonly #agentByRun = new Map<RunId, AgentLimits>();
+  /** Runs that are capped by the daily budget rather than the task's budget, with the cap in USD. */
   readonly #dayLimits = new Map<RunId, number>();
   #wasUnavailable = false;
 
-  constructor(config: CoreConfig, stored: Pick<Stored, 'spend' | 'quotas'>) {
+  constructor(config: CoreConfig, stored: Pick<StoredState, 'spend' | 'quotas'>) {
     this.#config = config;
     this.spending = new Spending(config, stored);
     const { executor } = config;
@@ -37,119 +37,128 @@ export class Funds {
     this.#agents = agents.map((agent) => new AgentLimits(agent, config, stored));
   }
 
-  /** Why no attempt may start here. Uses the wall clock, which continues while the machine sleeps. */
+  /**
+   * Returns why no attempt may start here, or null. Uses the wall clock, which keeps running while the machine sleeps.
+   */
   unavailability(now: WallMs): Unavailability | null {
-    const agent = this.#next(now);
-    return agent === undefined ? null : this.#obstacle(agent, now);
+    const agent = this.#chooseAgent(now);
+    return agent === undefined ? null : this.#newWorkLimit(agent, now);
   }
 
-  /** Why a running attempt may not continue; null if it may. */
-  exhausted(run: RunId, now: WallMs): Unavailability | null {
-    const agent = this.#agentOf.get(run);
-    return agent === undefined ? null : this.#limit(agent, now);
+  /** Returns why a running attempt must stop, or null if it may continue. */
+  stopReason(run: RunId, now: WallMs): Unavailability | null {
+    const agent = this.#agentByRun.get(run);
+    return agent === undefined ? null : this.#hardLimit(agent, now);
   }
 
-  /** The part of the advert about money and agents. */
-  advertised(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'account' | 'spentToday'> {
-    const account = this.#agents[0]?.advertised(now);
+  /** Returns the advert's fields about agents and spending. */
+  toAdvert(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'account' | 'spentToday'> {
+    const account = this.#agents[0]?.toAdvert(now);
     const agents = this.#agents.map((agent) => ({
       name: agent.name,
-      until: this.#obstacle(agent, now)?.until ?? null,
+      until: this.#newWorkLimit(agent, now)?.until ?? null,
     }));
     return {
-      executor: this.#next(now)?.name ?? null,
+      executor: this.#chooseAgent(now)?.name ?? null,
       ...(agents.length > 1 && { agents }),
       ...(account !== undefined && { account }),
       spentToday: this.spending.today(now),
     };
   }
 
-  /** Another peer reported a limit, or that it has none any more. */
-  heardLimit(peer: PeerId, account: Advert['account']): void {
-    for (const agent of this.#agents) agent.heard(peer, account);
+  /** Records or clears the usage limit that another peer advertises. */
+  setRemoteLimit(peer: PeerId, account: Advert['account']): void {
+    for (const agent of this.#agents) agent.setRemoteLimit(peer, account);
   }
 
-  /** A person says that the limits no longer apply. */
-  forgetLimits(step: Step): void {
-    for (const agent of this.#agents) agent.forget(step);
+  /** Clears all usage limits at a user's request. */
+  clearLimits(step: Step): void {
+    for (const agent of this.#agents) agent.clear(step);
   }
 
   /**
-   * Chooses the agent of a run. The run may spend the rest of its task's budget or of this peer's daily budget, whichever
-   * is less.
+   * Chooses the agent and the spending limit for a run. The limit is the remaining task budget or the remaining daily
+   * budget, whichever is less.
    */
-  allot(run: RunId, { body }: Task, spentUsd: number, step: Step): RunFunding {
-    const agent = this.#next(step.wallMs);
-    if (agent !== undefined) this.#agentOf.set(run, agent);
+  allocate(run: RunId, { body }: Task, spentUsd: number, step: Step): RunFunding {
+    const agent = this.#chooseAgent(step.wallMs);
+    if (agent !== undefined) this.#agentByRun.set(run, agent);
     const { budgetUsd } = body.limits;
-    const ofTask = budgetUsd === null ? null : leftUsd(budgetUsd, spentUsd);
-    const leftTodayUsd = this.#leftToday(step.wallMs);
-    const ofDay = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : leftTodayUsd;
-    const means = { agent: agent?.name, ...(leftTodayUsd !== null && { leftTodayUsd }) };
-    if (ofDay === null || (ofTask !== null && ofTask <= ofDay)) return { ...means, spendableUsd: ofTask };
-    this.#dayLimits.set(run, ofDay);
-    return { ...means, spendableUsd: ofDay };
+    const taskLimitUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
+    const leftTodayUsd = this.#remainingTodayUsd(step.wallMs);
+    const dayLimitUsd = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : leftTodayUsd;
+    const funding = { agent: agent?.name, ...(leftTodayUsd !== null && { leftTodayUsd }) };
+    if (dayLimitUsd === null || (taskLimitUsd !== null && taskLimitUsd <= dayLimitUsd))
+      return { ...funding, spendableUsd: taskLimitUsd };
+    this.#dayLimits.set(run, dayLimitUsd);
+    return { ...funding, spendableUsd: dayLimitUsd };
   }
 
   /**
-   * Counts the cost in a report and notes a usage limit. Returns the report to pass on. A usage limit without an end
-   * gets the time of the next try. A run that failed only because the daily budget ran out is reported as `quota`.
+   * Records the cost and any usage limit in an agent's report, and returns the report to forward. A usage limit without
+   * an end gets the time of the next retry. A run that failed only because the daily budget ran out is reported as
+   * `quota`.
    */
-  take(run: RunId, told: AgentReport, step: Step): AgentReport {
-    const report = withCredibleCost(told);
-    const costUsd = this.spending.count(run, report, step);
+  applyReport(run: RunId, rawReport: AgentReport, step: Step): AgentReport {
+    const report = sanitizeCost(rawReport);
+    const costUsd = this.spending.recordReport(run, report, step);
     const dayLimit = this.#dayLimits.get(run);
-    const agent = this.#agentOf.get(run);
-    if (isLast(report)) {
+    const agent = this.#agentByRun.get(run);
+    if (isFinalReport(report)) {
       this.#dayLimits.delete(run);
-      this.#agentOf.delete(run);
+      this.#agentByRun.delete(run);
     }
     if (report.type === 'reserve') agent?.reserve(report, step);
-    if (report.type === 'quota') return { ...report, until: agent?.meet(report, step) ?? report.until };
+    if (report.type === 'quota') return { ...report, until: agent?.recordLimit(report, step) ?? report.until };
     if (report.type !== 'failed' || report.final || dayLimit === undefined || costUsd < dayLimit) return report;
     const budgetUsd = this.#config.budgets.dailyUsd ?? 0;
-    const limit = agent === undefined ? null : this.#limit(agent, step.wallMs);
+    const limit = agent === undefined ? null : this.#hardLimit(agent, step.wallMs);
     const reason = limit ?? { until: null, why: { code: 'daily-budget', budgetUsd } as const };
     return { type: 'quota', ...reason, costUsd };
   }
 
-  /** Returns true if this peer can take work again. Called every few seconds and after a sleep. */
+  /** Returns true if this peer has become available again. Called every few seconds and after a sleep. */
   refresh(step: Step): boolean {
     this.spending.prune(step.wallMs);
-    for (const agent of this.#agents) agent.refresh(step);
+    for (const agent of this.#agents) agent.removeExpired(step);
     const isUnavailable = this.unavailability(step.wallMs) !== null;
-    const isBack = this.#wasUnavailable && !isUnavailable;
+    const isAvailableAgain = this.#wasUnavailable && !isUnavailable;
     this.#wasUnavailable = isUnavailable;
-    return isBack;
+    return isAvailableAgain;
   }
 
-  /** The first agent that may take new work. If none may, the one that is the first to return. */
-  #next(now: WallMs): AgentLimits | undefined {
-    const untilOf = (agent: AgentLimits): number => this.#obstacle(agent, now)?.until ?? 0;
-    return this.#agents.toSorted((one, other) => untilOf(one) - untilOf(other))[0];
+  /** Returns the first agent that can take new work. If none can, returns the agent that becomes available soonest. */
+  #chooseAgent(now: WallMs): AgentLimits | undefined {
+    const untilOf = (agent: AgentLimits): number => this.#newWorkLimit(agent, now)?.until ?? 0;
+    return this.#agents.toSorted((a, b) => untilOf(a) - untilOf(b))[0];
   }
 
-  /** Why the agent takes no new work. */
-  #obstacle(agent: AgentLimits, now: WallMs): Unavailability | null {
-    return later(this.#limit(agent, now), agent.reserved(now)) ?? (agent.isPrepaid ? null : this.#meshBudget(now));
+  /** Returns why the agent cannot take new work, or null. */
+  #newWorkLimit(agent: AgentLimits, now: WallMs): Unavailability | null {
+    return (
+      longerLimit(this.#hardLimit(agent, now), agent.activeReservation(now)) ??
+      (agent.isPrepaid ? null : this.#checkMeshBudget(now))
+    );
   }
 
-  /** Why the agent may not even continue. If there are several reasons, the one that lasts longest. */
-  #limit(agent: AgentLimits, now: WallMs): Unavailability | null {
-    return later(agent.limit(now), agent.isPrepaid ? null : this.#dailyBudget(now));
+  /**
+   * Returns why the agent cannot even continue running work, or null. Of several reasons, returns the longest-lasting.
+   */
+  #hardLimit(agent: AgentLimits, now: WallMs): Unavailability | null {
+    return longerLimit(agent.activeLimit(now), agent.isPrepaid ? null : this.#checkDailyBudget(now));
   }
 
-  #dailyBudget(now: WallMs): Unavailability | null {
+  #checkDailyBudget(now: WallMs): Unavailability | null {
     const { dailyUsd } = this.#config.budgets;
     const { day, usd } = this.spending.today(now);
     if (dailyUsd === null || usd < dailyUsd) return null;
     return this.#untilTomorrow(day, { code: 'daily-budget', budgetUsd: dailyUsd });
   }
 
-  #meshBudget(now: WallMs): Unavailability | null {
+  #checkMeshBudget(now: WallMs): Unavailability | null {
     const { meshDailyUsd } = this.#config.budgets;
     if (meshDailyUsd === null) return null;
-    const spentUsd = this.spending.ofMesh(now);
+    const spentUsd = this.spending.meshTotalUsd(now);
     if (spentUsd < meshDailyUsd) return null;
     const { day } = this.spending.today(now);
     return this.#untilTomorrow(day, { code: 'mesh-budget', budgetUsd: meshDailyUsd, spentUsd });
@@ -159,8 +168,8 @@ export class Funds {
     return { until: endOfDay(day, this.#config.timing.budgetDayMs), why };
   }
 
-  #leftToday(now: WallMs): number | null {
+  #remainingTodayUsd(now: WallMs): number | null {
     const { dailyUsd } = this.#config.budgets;
-    return dailyUsd === null ? null : leftUsd(dailyUsd, this.spending.today(now).usd);
+    return dailyUsd === null ? null : remainingUsd(dailyUsd, this.spending.today(now).usd);
   }
 }

@@ -1,5 +1,5 @@
 import type { PublishStep } from '../../../protocol/agent.ts';
-import { type Checkpoint, isNewer } from '../../../protocol/checkpoint.ts';
+import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
@@ -7,109 +7,117 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 import type { PublishRequest, Run, RunEnd } from './run.ts';
 
-/** After this many heartbeats without an answer, the worker looks for a new leader among the electors. */
-const unansweredBeats = 2.5;
+/** After this many unanswered heartbeats, the worker sends to all electors to find the new leader. */
+const maxMissedHeartbeats = 2.5;
 
-/** What may be published, and for how long. */
+/** A granted publish step and its remaining validity. */
 export interface GrantedStep {
   readonly step: PublishStep;
   readonly validMs: number;
 }
 
-/**
- * Sends a worker's messages to the leaders of its runs, and repeats them with every heartbeat until they are answered.
- */
+/** Sends a worker's messages to the leaders of its runs. Resends them with every heartbeat until they are answered. */
 export class Reporter {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
-  #request = 0;
+  #lastRequestNumber = 0;
 
   constructor(config: CoreConfig, catalogue: Catalogue) {
     this.#config = config;
     this.#catalogue = catalogue;
   }
 
-  beat(run: Run, step: Step): void {
-    this.say(run, step);
-    step.setTimer({ type: 'work', run: run.id }, this.#config.timing.heartbeatEveryMs);
+  heartbeat(run: Run, step: Step): void {
+    this.sendStatus(run, step);
+    step.setTimer({ type: 'work', run: run.id }, this.#config.timing.heartbeatIntervalMs);
   }
 
-  /** Reports the state of the run: ended, waiting for a grant, or working. */
-  say(run: Run, step: Step): void {
+  /** Sends the run's current state: its outcome, its publish request, or a heartbeat. */
+  sendStatus(run: Run, step: Step): void {
     const { progress } = run;
-    if (run.end !== null) return this.tellEnd(run, run.end, step);
+    if (run.end !== null) return this.sendOutcome(run, run.end, step);
     if (run.request !== null) return this.#sendRequest(run, run.request, step);
-    this.#toLeader(run, { type: 'heartbeat', ...this.#about(run), progress }, step);
+    this.#sendToLeader(run, { type: 'heartbeat', ...this.#commonFields(run), progress }, step);
   }
 
-  /** The run has a new leader: reports to it. */
-  follow(run: Run, leader: PeerId, step: Step): void {
+  /** Switches the run to a new leader and reports to that leader. */
+  followLeader(run: Run, leader: PeerId, step: Step): void {
     run.leader = leader;
     run.ackedAt = step.monoMs;
-    this.say(run, step);
+    this.sendStatus(run, step);
   }
 
-  /** Replaces any earlier request. */
-  ask(run: Run, { step: publishStep, fields }: Pick<PublishRequest, 'step' | 'fields'>, step: Step): void {
+  /** Requests a grant to publish. Replaces any earlier request. */
+  requestGrant(run: Run, { step: publishStep, fields }: Pick<PublishRequest, 'step' | 'fields'>, step: Step): void {
     run.request = { step: publishStep, fields, sentAt: new Map() };
     this.#sendRequest(run, run.request, step);
   }
 
   /**
-   * A grant is valid from when its request was sent, less a margin for clock drift. Returns null if it arrived too
-   * late. A grant never lasts longer than `grantMs`, whatever the message says.
+   * Validates a grant. Its validity counts from when the request was sent, less a margin for clock drift, and never
+   * exceeds `grantMs`. Returns null if the grant has expired or is no longer wanted.
    */
-  answered(run: Run, message: MessageOf<'publish-grant'>, step: Step): GrantedStep | null {
+  acceptGrant(run: Run, message: MessageOf<'publish-grant'>, step: Step): GrantedStep | null {
     const { request } = run;
     const { grantMs } = this.#config.timing;
     const sentAt = request?.sentAt.get(message.request);
     if (request === null || sentAt === undefined || run.stopping !== null) return null;
-    const validMs = Math.min(message.validMs, grantMs) * this.#config.timing.grantUseShare - passedMs(sentAt, step.now);
+    const validMs =
+      Math.min(message.validMs, grantMs) * this.#config.timing.grantUseShare - elapsedMs(sentAt, step.now);
     if (validMs <= 0) return null;
     run.request = null;
     run.ackedAt = step.monoMs;
     return { step: request.step, validMs };
   }
 
-  tellEnd(run: Run, { outcome, costUsd }: RunEnd, step: Step): void {
+  sendOutcome(run: Run, { outcome, costUsd }: RunEnd, step: Step): void {
     const { agent } = run;
-    const about = { ...this.#about(run), ...(agent !== undefined && { agent }) };
-    this.#toLeader(run, { type: 'outcome', ...about, ...run.details, outcome, costUsd }, step);
+    const commonFields = { ...this.#commonFields(run), ...(agent !== undefined && { agent }) };
+    this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
   }
 
   #sendRequest(run: Run, { step: publishStep, fields, sentAt }: PublishRequest, step: Step): void {
-    this.#request += 1;
+    this.#lastRequestNumber += 1;
     const { grantMs } = this.#config.timing;
-    for (const [request, at] of sentAt) if (passedMs(at, step.now) > grantMs) sentAt.delete(request);
-    sentAt.set(this.#request, step.now);
-    const about = { ...this.#about(run), request: this.#request };
-    this.#toLeader(run, { type: 'publish-request', ...about, step: publishStep, ...fields }, step);
+    for (const [request, at] of sentAt) if (elapsedMs(at, step.now) > grantMs) sentAt.delete(request);
+    sentAt.set(this.#lastRequestNumber, step.now);
+    const commonFields = { ...this.#commonFields(run), request: this.#lastRequestNumber };
+    this.#sendToLeader(run, { type: 'publish-request', ...commonFields, step: publishStep, ...fields }, step);
   }
 
-  /** What every message says. */
-  #about(run: Run): Pick<MessageOf<'heartbeat'>, 'task' | 'attempt' | 'checkpoint' | 'heard'> {
+  /** Returns the fields that all messages about a run share. */
+  #commonFields(run: Run): Pick<MessageOf<'heartbeat'>, 'task' | 'attempt' | 'checkpoint' | 'heard'> {
     const { task, attempt, heard } = run;
-    return { task: task.id, attempt, checkpoint: this.#unwritten(run), ...(heard.length > 0 && { heard }) };
+    return { task: task.id, attempt, checkpoint: this.#uncommittedCheckpoint(run), ...(heard.length > 0 && { heard }) };
   }
 
-  /** The run's newest checkpoint, until the register is known to contain it. */
-  #unwritten({ task, saving: { saved } }: Run): Checkpoint | null {
-    const known = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
-    return saved !== null && isNewer(saved, known) ? saved : null;
+  /** Returns the run's newest checkpoint, or null once the register is known to contain it. */
+  #uncommittedCheckpoint({ task, replicator: { saved } }: Run): Checkpoint | null {
+    const committed = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
+    return saved !== null && isNewerCheckpoint(saved, committed) ? saved : null;
   }
 
-  /** Sends to the leader. If that has not answered for a while, sends to every elector, since one of them will lead. */
-  #toLeader(run: Run, message: Message, step: Step): void {
+  /**
+   * Sends to the leader. If the leader has gone silent, also sends to every elector, because one of them will take
+   * over.
+   */
+  #sendToLeader(run: Run, message: Message, step: Step): void {
     const silentMs = step.monoMs - run.ackedAt;
-    const isLost = silentMs > unansweredBeats * this.#config.timing.heartbeatEveryMs;
-    step.sendAll(isLost ? withFirst(run.leader, this.#catalogue.electorate(run.task.id)) : [run.leader], message);
+    const isLeaderSilent = silentMs > maxMissedHeartbeats * this.#config.timing.heartbeatIntervalMs;
+    step.sendAll(
+      isLeaderSilent ? prependUnique(run.leader, this.#catalogue.electorate(run.task.id)) : [run.leader],
+      message,
+    );
   }
 }
 
-/** P4: the monotonic clock stops while the machine sleeps, but the wall clock does not. */
-const passedMs = (from: Now, to: Now): number => Math.max(to.monoMs - from.monoMs, Math.abs(to.wallMs - from.wallMs));
+/**
+ * Returns the elapsed time by whichever clock advanced more. P4: the monotonic clock stops while the machine sleeps,
+ * but the wall clock does not.
+ */
+const elapsedMs = (from: Now, to: Now): number => Math.max(to.monoMs - from.monoMs, Math.abs(to.wallMs - from.wallMs));
 
-const withFirst = (first: PeerId, others: readonly PeerId[]): readonly PeerId[] => [
+const prependUnique = (first: PeerId, others: readonly PeerId[]): readonly PeerId[] => [
   first,
   ...others.filter((peer) => peer !== first),
 ];

@@ -15,54 +15,56 @@ export interface PublishRequest {
   readonly step: PublishStep;
   readonly fields: Pick<MessageOf<'publish-request'>, 'commit' | 'expectedTip'>;
   /**
-   * When each numbered request was sent. A grant is valid from then on, not from when it arrived. Older requests are
-   * kept because an answer may take longer than the time between two heartbeats.
+   * The send time of each numbered request. A grant's validity counts from that time, not from its arrival. Older
+   * requests are kept because an answer may take longer than a heartbeat interval.
    */
   readonly sentAt: Map<number, Now>;
 }
 
-/** How a run ended. It is sent to the leader until the leader confirms that this is committed. */
+/** How a run ended. Resent until the leader confirms that it is committed. */
 export interface RunEnd {
   readonly outcome: Outcome;
   readonly costUsd: number | null;
 }
 
-/** A message that waits until the work it relies on is saved, or until a timeout. */
-export type Due =
+/** A message that is deferred until the run's checkpoint is replicated, or until a timeout. */
+export type DeferredMessage =
   | { readonly type: 'ask'; readonly step: PublishStep; readonly fields: PublishRequest['fields'] }
   | { readonly type: 'end'; readonly end: RunEnd };
 
+/** The worker's state for one attempt. */
 export interface Run {
   readonly id: RunId;
   readonly task: Task;
   readonly attempt: number;
-  readonly saving: CheckpointReplicator;
-  /** What runs it, if the PC has a choice. */
+  readonly replicator: CheckpointReplicator;
+  /** The name of the agent that executes the run. */
   agent: string | undefined;
   details: AttemptDetails;
   leader: PeerId;
-  /** When a leader last confirmed that this attempt is the current one. */
+  /** When a leader last confirmed that this attempt is current. */
   ackedAt: MonoMs;
   progress: Progress | null;
-  /** The keys of the notes that the agent was told, and of those that it has or will get before it ends. */
+  /** The keys of the notes that were forwarded to the agent. */
   readonly told: Set<string>;
+  /** The keys of the acknowledged notes: the agent has received them, or will before it ends. */
   heard: readonly string[];
   request: PublishRequest | null;
-  due: (Due & { readonly since: MonoMs }) | null;
-  /** The work is committed and waits to be published, so the run costs nothing more. */
+  deferred: (DeferredMessage & { readonly since: MonoMs }) | null;
+  /** True once the work is committed and only publishing remains. The run then incurs no further cost. */
   isReady: boolean;
-  /** Set when the agent is being stopped. Only its end matters after that. */
+  /** Set while the agent is being stopped. After that, only its final report matters. */
   stopping: StopReason | null;
   /** The outcome to report if the run was stopped so that another peer can continue it. */
-  handedOver: Outcome | null;
+  handoverOutcome: Outcome | null;
   end: RunEnd | null;
 }
 
-export const startedRun = (task: Task, attempt: number, notes: readonly Note[], leader: PeerId, step: Step): Run => ({
+export const createRun = (task: Task, attempt: number, notes: readonly Note[], leader: PeerId, step: Step): Run => ({
   id: runIdOf(task.id, attempt),
   task,
   attempt,
-  saving: new CheckpointReplicator(),
+  replicator: new CheckpointReplicator(),
   agent: undefined,
   details: {},
   leader,
@@ -71,59 +73,59 @@ export const startedRun = (task: Task, attempt: number, notes: readonly Note[], 
   told: new Set(notes.map(({ key }) => key)),
   heard: notes.map(({ key }) => key),
   request: null,
-  due: null,
+  deferred: null,
   isReady: false,
   stopping: null,
-  handedOver: null,
+  handoverOutcome: null,
   end: null,
 });
 
-/** Its agent has ended, whether or not the leader knows. */
-export const hasEnded = ({ end, due }: Run): boolean => end !== null || due?.type === 'end';
+/** Whether the run's agent has ended, even if the leader does not know yet. */
+export const hasEnded = ({ end, deferred }: Run): boolean => end !== null || deferred?.type === 'end';
 
-/** The cost by the last report. */
-export const costOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
+/** Returns the cost in the latest progress report. */
+export const lastCostOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
 
 export type EndReport = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' }>;
 
-/** `toldUsd` is the cost by the last report, for an end that does not state one. */
-export function runEndOf(report: EndReport, toldUsd: number | null): RunEnd {
+/** Converts an agent's final report to a `RunEnd`. `fallbackCostUsd` applies if the report has no cost. */
+export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): RunEnd {
   switch (report.type) {
     case 'done':
-      return { outcome: { type: 'done', result: report.result }, costUsd: report.costUsd ?? toldUsd };
+      return { outcome: { type: 'done', result: report.result }, costUsd: report.costUsd ?? fallbackCostUsd };
     case 'failed': {
       const { type, reason, final, costUsd, keptIn, question } = report;
       const outcome = {
         type,
-        reason: bounded(reason),
+        reason: truncateReason(reason),
         final,
-        ...(keptIn !== undefined && { keptIn: bounded(keptIn) }),
+        ...(keptIn !== undefined && { keptIn: truncateReason(keptIn) }),
         ...(question !== undefined && { question: question.slice(0, Limits.question) }),
       };
-      return { outcome, costUsd: costUsd ?? toldUsd };
+      return { outcome, costUsd: costUsd ?? fallbackCostUsd };
     }
     case 'refused':
-      return { outcome: { type: 'refused', why: report.why }, costUsd: toldUsd };
+      return { outcome: { type: 'refused', why: report.why }, costUsd: fallbackCostUsd };
     case 'quota': {
       const { until, why, costUsd } = report;
-      return { outcome: { type: 'quota', until, why }, costUsd: costUsd ?? toldUsd };
+      return { outcome: { type: 'quota', until, why }, costUsd: costUsd ?? fallbackCostUsd };
     }
   }
 }
 
-const bounded = (reason: string): string => reason.slice(0, Limits.reason);
+const truncateReason = (reason: string): string => reason.slice(0, Limits.reason);
 
 /**
- * What the task's state says about a run: whether its attempt is over, and whether its end is recorded, so that it can
- * be forgotten.
+ * Checks a run against the task's state. `isOver`: its attempt is no longer current. `isRecorded`: its end is
+ * committed, so the run can be deleted.
  */
-export function standingOf(
+export function checkRunStatus(
   { attempt }: Run,
   state: TaskState,
   self: PeerId,
 ): { readonly isOver: boolean; readonly isRecorded: boolean } {
   // After a fork, another peer can have an attempt with the same number.
-  const isAnothers = state.attempts.some(({ number, worker }) => number === attempt && worker !== self);
-  const isOver = isTerminal(state) || state.attemptsStarted > attempt || isAnothers;
+  const belongsToOtherPeer = state.attempts.some(({ number, worker }) => number === attempt && worker !== self);
+  const isOver = isTerminal(state) || state.attemptsStarted > attempt || belongsToOtherPeer;
   return { isOver, isRecorded: isOver || (state.attemptsStarted === attempt && activePhase(state) === null) };
 }

@@ -2,56 +2,62 @@ import { majorityOf } from '../../../election/majority.ts';
 import type { Checkpoint } from '../../../protocol/checkpoint.ts';
 import type { BlobId, PeerId } from '../../../protocol/values/ids.ts';
 
-/** A checkpoint that is being copied, and the electors it is copied to. */
-export interface Copying {
+/** A checkpoint that is being replicated, and its target electors. */
+export interface Replication {
   readonly checkpoint: Checkpoint;
   readonly electorate: readonly PeerId[];
 }
 
 /**
- * Copies the checkpoints of one run to the electors. The caller starts each copy that a method returns.
+ * Tracks the replication of one run's checkpoints to the electors. The caller starts each replication that a method
+ * returns.
  *
  *   offered → copying → saved, once a majority of the electors has it
  *
- * Only one checkpoint is copied at a time. Of those that wait, only the newest is kept.
+ * Only one checkpoint is copied at a time. Only the newest waiting checkpoint is kept.
  */
 export class CheckpointReplicator {
   /** The newest checkpoint that a majority of the electors has. */
   saved: Checkpoint | null = null;
-  #underWay: Copying | null = null;
+  #inFlight: Replication | null = null;
   #waiting: Checkpoint | null = null;
 
   /** Whether a checkpoint is still being copied. */
   get isBusy(): boolean {
-    return this.#underWay !== null;
+    return this.#inFlight !== null;
   }
 
-  offer(checkpoint: Checkpoint, electorate: readonly PeerId[]): Copying | null {
+  offer(checkpoint: Checkpoint, electorate: readonly PeerId[]): Replication | null {
     this.#waiting = checkpoint;
-    return this.#underWay === null ? this.#next(electorate) : null;
+    return this.#inFlight === null ? this.#startNext(electorate) : null;
   }
 
   /**
-   * copying → saved, when a majority of the current electors has it. copying → dropped, when the last copy was not
-   * enough. If the electorate has changed since, the checkpoint is copied again to the new one.
+   * Handles a progress report. The checkpoint is saved once a majority of the current electors has it. If the final
+   * report lacks a majority, the checkpoint is dropped, or copied again if the electorate has changed.
    */
-  onCopies(blob: BlobId, holders: readonly PeerId[], isLast: boolean, electorate: readonly PeerId[]): Copying | null {
-    const copying = this.#underWay;
-    if (copying?.checkpoint.blob !== blob) return null;
+  onProgress(
+    blob: BlobId,
+    holders: readonly PeerId[],
+    isLast: boolean,
+    electorate: readonly PeerId[],
+  ): Replication | null {
+    const replication = this.#inFlight;
+    if (replication?.checkpoint.blob !== blob) return null;
     const isSaved = holders.filter((peer) => electorate.includes(peer)).length >= majorityOf(electorate.length);
-    if (isSaved) this.saved = copying.checkpoint;
+    if (isSaved) this.saved = replication.checkpoint;
     else if (!isLast) return null;
-    else if (!sameElectors(copying.electorate, electorate)) this.#waiting ??= copying.checkpoint;
-    return this.#next(electorate);
+    else if (!isSameElectorate(replication.electorate, electorate)) this.#waiting ??= replication.checkpoint;
+    return this.#startNext(electorate);
   }
 
-  /** waiting → copying. */
-  #next(electorate: readonly PeerId[]): Copying | null {
-    this.#underWay = this.#waiting === null ? null : { checkpoint: this.#waiting, electorate };
+  /** Starts the waiting checkpoint, if there is one. */
+  #startNext(electorate: readonly PeerId[]): Replication | null {
+    this.#inFlight = this.#waiting === null ? null : { checkpoint: this.#waiting, electorate };
     this.#waiting = null;
-    return this.#underWay;
+    return this.#inFlight;
   }
 }
 
-const sameElectors = (some: readonly PeerId[], others: readonly PeerId[]): boolean =>
-  some.length === others.length && some.every((peer) => others.includes(peer));
+const isSameElectorate = (a: readonly PeerId[], b: readonly PeerId[]): boolean =>
+  a.length === b.length && a.every((peer) => b.includes(peer));

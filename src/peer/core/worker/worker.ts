@@ -2,7 +2,7 @@ import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { takenReason } from '../../../protocol/resolution.ts';
+import { formatTakeoverReason } from '../../../protocol/resolution.ts';
 import type { Outcome } from '../../../protocol/state.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -13,18 +13,27 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 import { savedWorkOf } from '../tasks/saved-work.ts';
 import type { Funds } from './funds.ts';
 import { Reporter } from './reporter.ts';
-import { costOf, type Due, hasEnded, type Run, type RunEnd, runEndOf, standingOf, startedRun } from './run.ts';
-import type { Copying } from './saving.ts';
+import {
+  checkRunStatus,
+  createRun,
+  type DeferredMessage,
+  hasEnded,
+  lastCostOf,
+  type Run,
+  type RunEnd,
+  toRunEnd,
+} from './run.ts';
+import type { Replication } from './saving.ts';
 
-/** What applies to an attempt that is assigned now. */
-interface Terms {
+/** The conditions for an attempt that is assigned now. */
+interface AssignmentTerms {
   readonly mayStart: boolean;
   readonly mustTest: Job['mustTest'];
 }
 
 /**
- * The attempts that run on this peer. A run continues while no leader answers. It stops when a leader or the register
- * says that its attempt is no longer current.
+ * Manages the attempts that run on this peer. A run continues even while no leader answers. It stops when a leader or
+ * the register shows that its attempt is no longer current.
  *
  *   assigned → working → (publish request → grant → publishing)* → ended → reported, until the leader confirms it
  */
@@ -34,10 +43,10 @@ export class Worker {
   readonly #funds: Funds;
   readonly #reporter: Reporter;
   readonly #runs = new Map<RunId, Run>();
-  /** The highest attempt ever accepted here, by task. A late or repeated assignment is ignored. */
-  readonly #taken = new Map<TaskId, number>();
-  #done = 0;
-  #ended = 0;
+  /** The highest attempt number accepted here for each task. Used to ignore late or repeated assignments. */
+  readonly #lastAcceptedAttempt = new Map<TaskId, number>();
+  #doneCount = 0;
+  #endedCount = 0;
   #isDraining = false;
 
   constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds) {
@@ -52,24 +61,24 @@ export class Worker {
     return [...this.#runs.values()].filter((run) => run.end === null).length;
   }
 
-  /** Nothing is running, and every end is confirmed. */
+  /** Whether nothing is running and every outcome is confirmed. */
   get isIdle(): boolean {
     return this.#runs.size === 0;
   }
 
-  get past(): { readonly done: number; readonly ended: number } {
-    return { done: this.#done, ended: this.#ended };
+  get attemptStats(): { readonly done: number; readonly ended: number } {
+    return { done: this.#doneCount, ended: this.#endedCount };
   }
 
   taskOf(run: RunId): Task | null {
     return this.#runs.get(run)?.task ?? null;
   }
 
-  onAssign(from: PeerId, message: MessageOf<'assign'>, { mayStart, mustTest }: Terms, step: Step): void {
+  onAssign(from: PeerId, message: MessageOf<'assign'>, { mayStart, mustTest }: AssignmentTerms, step: Step): void {
     const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, failures, notes } = message;
-    const known = this.#runs.get(runIdOf(id, attempt));
-    if (known !== undefined) return this.#reporter.follow(known, from, step);
-    if ((this.#taken.get(id) ?? 0) >= attempt) return;
+    const existing = this.#runs.get(runIdOf(id, attempt));
+    if (existing !== undefined) return this.#reporter.followLeader(existing, from, step);
+    if ((this.#lastAcceptedAttempt.get(id) ?? 0) >= attempt) return;
     const entry = this.#catalogue.get(id);
     if (entry === undefined || !mayStart || this.running >= this.#config.capacity) {
       const { capacity } = this.#config;
@@ -83,13 +92,13 @@ export class Worker {
         checkpoint: null,
       });
     }
-    this.#taken.set(id, attempt);
+    this.#lastAcceptedAttempt.set(id, attempt);
     const { task, state } = entry;
-    const run = startedRun(task, attempt, notes ?? [], from, step);
+    const run = createRun(task, attempt, notes ?? [], from, step);
     this.#runs.set(run.id, run);
     const saved = savedWorkOf({ task, state: { ...state, checkpoint } });
-    const means = this.#funds.allot(run.id, task, earlierCostUsd, step);
-    run.agent = means.agent;
+    const funding = this.#funds.allocate(run.id, task, earlierCostUsd, step);
+    run.agent = funding.agent;
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
     step.startAgent({
       run: run.id,
@@ -97,7 +106,7 @@ export class Worker {
       attempt,
       publication,
       saved,
-      ...means,
+      ...funding,
       earlierCostUsd,
       mustTest,
       ...(failures !== undefined && { failures }),
@@ -105,14 +114,16 @@ export class Worker {
       ...(notes && { notes }),
     });
     step.emit({ type: 'attempt-started', task: id, attempt });
-    this.#reporter.beat(run, step);
+    this.#reporter.heartbeat(run, step);
   }
 
-  /** A new leader asks for a report. If the attempt runs here, its run reports to that leader from then on. */
-  onReport(from: PeerId, message: MessageOf<'report'>, step: Step): void {
+  /**
+   * Answers a new leader's request for a report. If the attempt runs here, the run reports to that leader from now on.
+   */
+  onReportRequest(from: PeerId, message: MessageOf<'report'>, step: Step): void {
     const { task, attempt } = message;
     const run = this.#runs.get(runIdOf(task, attempt));
-    if (run !== undefined) return this.#reporter.follow(run, from, step);
+    if (run !== undefined) return this.#reporter.followLeader(run, from, step);
     const outcome: Outcome = { type: 'lapsed', reason: 'the worker no longer runs it' };
     step.send(from, { type: 'outcome', task, attempt, outcome, costUsd: null, checkpoint: null });
   }
@@ -124,7 +135,7 @@ export class Worker {
       case 'current':
         run.ackedAt = step.monoMs;
         run.leader = from;
-        return this.#tellAgent(run, message.notes ?? [], step);
+        return this.#forwardNotes(run, message.notes ?? [], step);
       case 'stale':
         return this.#supersede(run, 'superseded', step);
       case 'unknown':
@@ -134,18 +145,23 @@ export class Worker {
 
   onGrant(message: MessageOf<'publish-grant'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
-    const grant = run === undefined ? null : this.#reporter.answered(run, message, step);
+    const grant = run === undefined ? null : this.#reporter.acceptGrant(run, message, step);
     if (run !== undefined && grant !== null) step.publish(run.id, grant.step, grant.validMs);
   }
 
   /**
-   * working → saved and ended, when a person takes the work over. To the leader this is a final failure, so every version
-   * ends the task and keeps its work. Finished work is published as usual.
+   * Saves and ends a run because a user takes over the work. The leader sees a final failure, so that every release
+   * ends the task and keeps its work. Finished work is still published as usual.
    */
   onTake({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
     const run = this.#runs.get(runIdOf(task, attempt));
     if (run === undefined || run.isReady) return;
-    this.#handOver(run, 'draining', { type: 'failed', reason: takenReason(by), final: true, takenBy: by }, step);
+    this.#handOver(
+      run,
+      'draining',
+      { type: 'failed', reason: formatTakeoverReason(by), final: true, takenBy: by },
+      step,
+    );
   }
 
   onOutcomeAck(message: MessageOf<'outcome-ack'>, step: Step): void {
@@ -153,18 +169,18 @@ export class Worker {
     if (run !== undefined && run.end !== null) this.#close(run, step);
   }
 
-  onAgent(id: RunId, report: AgentReport, step: Step): void {
+  onAgentReport(id: RunId, report: AgentReport, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined || hasEnded(run)) return;
     switch (report.type) {
       case 'progress':
         run.progress = {
           text: report.text.slice(0, Limits.line),
-          costUsd: report.costUsd ?? costOf(run),
+          costUsd: report.costUsd ?? lastCostOf(run),
           at: step.wallMs,
           ...run.details,
         };
-        this.#catalogue.progress(run.task.id, run.attempt, run.progress, step);
+        this.#catalogue.updateProgress(run.task.id, run.attempt, run.progress, step);
         return;
       case 'details':
         run.details = report.details;
@@ -173,71 +189,80 @@ export class Worker {
         return;
       case 'heard':
         run.heard = report.keys;
-        return this.#reporter.say(run, step);
+        return this.#reporter.sendStatus(run, step);
       case 'checkpoint':
-        return this.#copy(run, run.saving.offer(report.checkpoint, this.#catalogue.electorate(run.task.id)), step);
+        return this.#replicate(
+          run,
+          run.replicator.offer(report.checkpoint, this.#catalogue.electorate(run.task.id)),
+          step,
+        );
       case 'ready': {
         if (run.stopping !== null) return;
         run.isReady = true;
         const { commit, expectedTip } = report;
-        return this.#whenSaved(run, { type: 'ask', step: report.step, fields: { commit, expectedTip } }, step);
+        return this.#deferUntilSaved(run, { type: 'ask', step: report.step, fields: { commit, expectedTip } }, step);
       }
       case 'stopped':
-        return this.#onStopped(run, report.costUsd ?? costOf(run), step);
+        return this.#onStopped(run, report.costUsd ?? lastCostOf(run), step);
       case 'done':
-        return this.#end(run, runEndOf(report, costOf(run)), step);
+        return this.#end(run, toRunEnd(report, lastCostOf(run)), step);
       case 'failed':
       case 'refused':
       case 'quota':
-        return this.#whenSaved(run, { type: 'end', end: runEndOf(report, costOf(run)) }, step);
+        return this.#deferUntilSaved(run, { type: 'end', end: toRunEnd(report, lastCostOf(run)) }, step);
     }
   }
 
-  /** Sends a heartbeat, and repeats whatever has not been answered. */
+  /** Sends a heartbeat and resends unanswered messages. */
   onTimer(id: RunId, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    if (run.due !== null && step.monoMs - run.due.since >= this.#saveTimeoutMs(run.due)) this.#tell(run, step);
-    this.#reporter.beat(run, step);
+    if (run.deferred !== null && step.monoMs - run.deferred.since >= this.#saveTimeoutMs(run.deferred))
+      this.#sendDeferred(run, step);
+    this.#reporter.heartbeat(run, step);
   }
 
   /**
-   * Once a majority of the electors has a checkpoint, the leader is told at once, together with any message that waited
-   * for that.
+   * Handles replication progress. Once a majority of the electors has a checkpoint, notifies the leader immediately and
+   * sends any deferred message.
    */
   onReplicated({ run: id, blob, holders, isLast }: InputOf<'replicated'>, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    const { saved } = run.saving;
-    this.#copy(run, run.saving.onCopies(blob, holders, isLast, this.#catalogue.electorate(run.task.id)), step);
-    if (run.due !== null && !run.saving.isBusy) return this.#tell(run, step);
-    if (run.saving.saved !== saved) this.#reporter.say(run, step);
+    const { saved } = run.replicator;
+    this.#replicate(
+      run,
+      run.replicator.onProgress(blob, holders, isLast, this.#catalogue.electorate(run.task.id)),
+      step,
+    );
+    if (run.deferred !== null && !run.replicator.isBusy) return this.#sendDeferred(run, step);
+    if (run.replicator.saved !== saved) this.#reporter.sendStatus(run, step);
   }
 
-  /** There is news about the task. A run whose attempt is over stops. */
-  onKnowledge(task: TaskId, step: Step): void {
+  /** Handles a change of the task's state. Stops any run whose attempt is over. */
+  onTaskUpdate(task: TaskId, step: Step): void {
     const entry = this.#catalogue.get(task);
     if (entry === undefined) return;
     const { state } = entry;
     for (const run of this.#runs.values()) {
       if (run.task.id !== task) continue;
-      const { isOver, isRecorded } = standingOf(run, state, this.#config.self);
+      const { isOver, isRecorded } = checkRunStatus(run, state, this.#config.self);
       if (run.end !== null && isRecorded) this.#close(run, step);
       else if (isOver) this.#supersede(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
     }
   }
 
-  /** After a sleep, earlier grants are no longer valid, so the leader is asked again before anything is published. */
-  onWoke(step: Step): void {
+  /** A sleep invalidates earlier grants, so the leader is asked again before anything is published. */
+  onWake(step: Step): void {
     for (const run of this.#runs.values()) {
-      if (run.request !== null) this.#reporter.ask(run, run.request, step);
-      else this.#reporter.say(run, step);
+      if (run.request !== null) this.#reporter.requestGrant(run, run.request, step);
+      else this.#reporter.sendStatus(run, step);
     }
   }
 
-  /** The task was pruned here: accepts no more assignments for it and stops its runs. */
+  /** Clears the state of a pruned task and stops its runs. */
   forget(task: TaskId, step: Step): void {
-    this.#taken.delete(task);
+    this.#lastAcceptedAttempt.delete(task);
     for (const run of this.#runs.values()) if (run.task.id === task) this.#supersede(run, 'superseded', step);
   }
 
@@ -248,73 +273,72 @@ export class Worker {
   }
 
   /**
-   * Attempts whose agent may spend nothing for now are saved, to continue elsewhere or with another agent. Those that
-   * only need publishing go on.
+   * Saves and stops the attempts whose agent has hit a limit, so that another peer or agent can continue them. Attempts
+   * that only need publishing continue.
    */
-  handOver(step: Step): void {
+  handOverExhausted(step: Step): void {
     for (const run of this.#runs.values()) {
-      const limit = run.isReady ? null : this.#funds.exhausted(run.id, step.wallMs);
+      const limit = run.isReady ? null : this.#funds.stopReason(run.id, step.wallMs);
       if (limit !== null) this.#handOver(run, 'quota', { type: 'quota', ...limit }, step);
     }
   }
 
-  /** How long to wait for copies of a checkpoint. A peer that is stopping waits less. */
-  #saveTimeoutMs(due: Due): number {
+  /** Returns how long to wait for a checkpoint's replication. A draining peer uses the shorter timeout. */
+  #saveTimeoutMs(deferred: DeferredMessage): number {
     const { replicateMs, replicateFailedMs } = this.#config.timing;
-    const isUnpublished = due.type === 'end' && ['failed', 'refused'].includes(due.end.outcome.type);
+    const isUnpublished = deferred.type === 'end' && ['failed', 'refused'].includes(deferred.end.outcome.type);
     return isUnpublished && !this.#isDraining ? replicateFailedMs : replicateMs;
   }
 
-  #tellAgent(run: Run, notes: readonly Note[], step: Step): void {
+  #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
     for (const note of notes) {
       if (run.told.has(note.key) || run.end !== null) continue;
       run.told.add(note.key);
-      step.tellAgent(run.id, note);
+      step.sendNoteToAgent(run.id, note);
     }
   }
 
-  #copy(run: Run, copying: Copying | null, step: Step): void {
-    if (copying !== null) step.replicate(run.id, copying.checkpoint.blob, copying.electorate);
+  #replicate(run: Run, replication: Replication | null, step: Step): void {
+    if (replication !== null) step.replicate(run.id, replication.checkpoint.blob, replication.electorate);
   }
 
-  #whenSaved(run: Run, due: Due, step: Step): void {
-    run.due = { ...due, since: step.monoMs };
-    if (!run.saving.isBusy) this.#tell(run, step);
+  #deferUntilSaved(run: Run, deferred: DeferredMessage, step: Step): void {
+    run.deferred = { ...deferred, since: step.monoMs };
+    if (!run.replicator.isBusy) this.#sendDeferred(run, step);
   }
 
-  /** due → request sent, or ended. */
-  #tell(run: Run, step: Step): void {
-    const { due } = run;
-    run.due = null;
-    if (due?.type === 'ask') this.#reporter.ask(run, due, step);
-    if (due?.type === 'end') this.#end(run, due.end, step);
+  /** Sends the deferred publish request or outcome. */
+  #sendDeferred(run: Run, step: Step): void {
+    const { deferred } = run;
+    run.deferred = null;
+    if (deferred?.type === 'ask') this.#reporter.requestGrant(run, deferred, step);
+    if (deferred?.type === 'end') this.#end(run, deferred.end, step);
   }
 
   #end(run: Run, end: RunEnd, step: Step): void {
     run.request = null;
     const { outcome } = end;
     const { type } = outcome;
-    const asked = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
-    if (type === 'done') this.#done += 1;
-    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#ended += 1;
+    const questionField = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
+    if (type === 'done') this.#doneCount += 1;
+    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#endedCount += 1;
     run.end = end;
-    step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...asked });
-    this.#reporter.tellEnd(run, end, step);
+    step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...questionField });
+    this.#reporter.sendOutcome(run, end, step);
   }
 
   #handOver(run: Run, reason: StopReason, outcome: Outcome, step: Step): void {
     if (hasEnded(run) || run.stopping !== null) return;
-    run.handedOver = outcome;
+    run.handoverOutcome = outcome;
     this.#stop(run, reason, step);
   }
 
   /**
-   * A run that was handed over reports its outcome. One that was stopped because its attempt is over has nothing to
-   * report.
+   * A run that was handed over reports its outcome. A run that was stopped because its attempt is over reports nothing.
    */
   #onStopped(run: Run, costUsd: number | null, step: Step): void {
-    const outcome = run.handedOver;
-    if (outcome !== null) return this.#whenSaved(run, { type: 'end', end: { outcome, costUsd } }, step);
+    const outcome = run.handoverOutcome;
+    if (outcome !== null) return this.#deferUntilSaved(run, { type: 'end', end: { outcome, costUsd } }, step);
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: run.stopping ?? 'stopped' });
     this.#close(run, step);
   }
@@ -322,14 +346,14 @@ export class Worker {
   #supersede(run: Run, reason: StopReason, step: Step): void {
     if (hasEnded(run)) return this.#close(run, step);
     // The attempt is over, so there is nothing to hand over.
-    run.handedOver = null;
+    run.handoverOutcome = null;
     if (run.stopping === null) this.#stop(run, reason, step);
   }
 
   #stop(run: Run, reason: StopReason, step: Step): void {
     run.stopping = reason;
     run.request = null;
-    run.due = null;
+    run.deferred = null;
     step.stopAgent(run.id, reason);
   }
 

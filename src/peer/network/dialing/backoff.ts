@@ -1,23 +1,21 @@
-/**
- * Delays that double from `firstMs` to `maxMs`, each varied by a quarter so that peers do not retry at the same moment.
- */
+/** Exponential backoff from `initialMs` to `maxMs`, with ±25% jitter so that peers do not retry simultaneously. */
 export class Backoff {
-  private readonly firstMs: number;
+  private readonly initialMs: number;
   private readonly maxMs: number;
   private readonly random: () => number;
   private failures = 0;
 
-  constructor(firstMs: number, maxMs: number, random: () => number = Math.random) {
-    this.firstMs = firstMs;
+  constructor(initialMs: number, maxMs: number, random: () => number = Math.random) {
+    this.initialMs = initialMs;
     this.maxMs = maxMs;
     this.random = random;
   }
 
-  /** The delay before the next try. Each call counts as another failure. */
+  /** Returns the delay before the next retry. Each call counts as a failure. */
   nextMs(): number {
-    const plainMs = Math.min(this.maxMs, this.firstMs * 2 ** Math.min(this.failures, 30));
+    const baseMs = Math.min(this.maxMs, this.initialMs * 2 ** Math.min(this.failures, 30));
     this.failures += 1;
-    return plainMs * (0.75 + this.random() / 2);
+    return baseMs * (0.75 + this.random() / 2);
   }
 
   hasFailed(): boolean {

@@ -1,74 +1,74 @@
 import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { spawn } from '../../../base/supervisor.ts';
-import { byText, type PeerId } from '../../../protocol/values/ids.ts';
-import { isDialable, isPeerId, peerIn } from '../address.ts';
+import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
+import { isDialable, isPeerId, peerIdInAddress } from '../address.ts';
 import type { NetworkLog } from '../events.ts';
-import { dialFailure, isOtherKey } from '../failures.ts';
-import type { Node } from '../node.ts';
-import { patienceMs } from '../obstacles.ts';
-import type { Probe } from '../streams/neighbour.ts';
-import { closeRelayed, connectionsTo, discard, hasDirect } from './connections.ts';
-import { type ResolveName, withoutName } from './names.ts';
-import { inOrder } from './order.ts';
-import { takesConnection } from './probe.ts';
-import { firstOf } from './race.ts';
-import { Redial } from './redial.ts';
+import { describeDialError, isKeyMismatch } from '../failures.ts';
+import type { MeshNode } from '../node.ts';
+import { diagnosisDelayMs } from '../obstacles.ts';
+import type { PeerProbeResult } from '../streams/neighbour.ts';
+import { closeInBackground, closeRelayed, connectionsTo, hasDirectConnection } from './connections.ts';
+import { type ResolveName, resolveAddress } from './names.ts';
+import { sortForDialing } from './order.ts';
+import { acceptsConnection } from './probe.ts';
+import { raceDials } from './race.ts';
+import { Redialer } from './redial.ts';
 import { Relays } from './relay.ts';
 import type { DialOptions } from './transports.ts';
 
-/** If two peers hear of each other at once, the one with the larger id waits this long for the other to dial. */
-const politeMs = 500;
-/** If a direct dial takes longer, a relay is tried as well. */
+/**
+ * If two peers discover each other at once, the peer with the larger id waits this long, so that they do not both dial.
+ */
+const tieBreakDelayMs = 500;
+/** If a direct dial takes longer than this, a relay is tried in parallel. */
 const relayAfterMs = 1_000;
-const vouchedForKept = 500;
+const maxVouchedPeers = 500;
 
 export interface DialerHost {
   readonly self: PeerId;
   readonly log: NetworkLog;
   readonly lookup: ResolveName;
-  /** Neighbours that are up and answer. */
-  answering(): readonly PeerId[];
-  /** Something with another key answers at one of these addresses. */
-  locked(addresses: readonly string[]): void;
+  /** Returns the neighbours that are up and responsive. */
+  responsivePeers(): readonly PeerId[];
+  /** Called when a host at one of these addresses answers with a different mesh key. */
+  onKeyMismatch(addresses: readonly string[]): void;
 }
 
 /**
- * Connects to peers. Dials directly and retries forever with back-off. Until that succeeds, connects through a
- * neighbour.
+ * Connects to peers. Dials directly and retries forever with backoff. Until that succeeds, relays through a neighbour.
  */
 export class Dialer {
   private readonly host: DialerHost;
-  private readonly redial = new Redial((target, addresses) => this.dial(target, addresses));
+  private readonly redial = new Redialer((target, addresses) => this.dial(target, addresses));
   /**
-   * Peers that members of the mesh have mentioned. mDNS alone may announce anything, so neighbours are not asked to
-   * relay to those peers.
+   * Peers that a mesh member has mentioned. Only these are dialled through a relay, because mDNS alone is not trusted.
    */
   private readonly vouchedFor = new Set<PeerId>();
-  /** The peer that answered at each address given without a peer id. It can be this one. */
-  private readonly metAt = new Map<string, PeerId>();
-  /** The addresses given by a person at which nobody has been found yet, and since when they are dialled. */
-  private readonly givenAt = new Map<string, number>();
+  /** The peer that answered at each address that was configured without a peer id. It may be this peer. */
+  private readonly peerByAddress = new Map<string, PeerId>();
+  /** User-configured addresses where no peer has answered yet, with the time when dialling began. */
+  private readonly unansweredSince = new Map<string, number>();
   /** The failure reasons logged for each target since it was last reached. */
   private readonly loggedReasons = new Map<string, Set<string>>();
-  /** This PC's addresses when it last looked. */
+  /** This PC's addresses at the last check, joined for comparison. */
   private ownAddresses = '';
-  private running: { readonly node: Node; readonly relays: Relays } | null = null;
+  private running: { readonly node: MeshNode; readonly relays: Relays } | null = null;
 
   constructor(host: DialerHost) {
     this.host = host;
   }
 
   /** Must be called before the node starts, so that no connection is missed. */
-  attach(node: Node): void {
+  attach(node: MeshNode): void {
     const { relay, transports } = node.services;
     const candidates = (target: PeerId): readonly PeerId[] =>
-      this.host.answering().filter((peer) => peer !== target && hasDirect(node, peer));
+      this.host.responsivePeers().filter((peer) => peer !== target && hasDirectConnection(node, peer));
     const relays = new Relays({ reservations: relay.reservations, dialer: transports, candidates });
     this.running = { node, relays };
   }
 
-  /** Called when the node has started. Nothing is dialled before. */
+  /** Starts dialling. Call it after the node has started. */
   start(): void {
     this.redial.start();
   }
@@ -78,89 +78,94 @@ export class Dialer {
     this.redial.stop();
   }
 
-  /** Tries the missing peers again if this PC is on another network. Must be called about once per second. */
-  lookAround(addresses: ReadonlySet<string>): void {
+  /** Redials the missing peers if this PC's addresses have changed. Call it about once per second. */
+  checkNetworkChange(addresses: ReadonlySet<string>): void {
     const current = [...addresses].sort().join();
-    if (current !== this.ownAddresses) this.redial.wantMissing();
+    if (current !== this.ownAddresses) this.redial.retryMissing();
     this.ownAddresses = current;
   }
 
-  /** A member of the mesh has mentioned a peer. */
-  told(peer: PeerId, addresses: readonly string[]): void {
+  /** Registers the addresses of a peer that a mesh member has mentioned. */
+  onMentioned(peer: PeerId, addresses: readonly string[]): void {
     if (peer === this.host.self || !isPeerId(peer)) return;
-    if (this.vouchedFor.size < vouchedForKept) this.vouchedFor.add(peer);
-    const isNew = this.learn(peer, addresses);
-    if (isNew && !this.isReached(peer)) this.redial.want(peer);
+    if (this.vouchedFor.size < maxVouchedPeers) this.vouchedFor.add(peer);
+    const isNew = this.addAddresses(peer, addresses);
+    if (isNew && !this.isDirectlyConnected(peer)) this.redial.requestDial(peer);
   }
 
-  /** Reacts to every mDNS answer, since the first one may have come while the peers could not reach each other. */
-  announced(peer: PeerId, addresses: readonly string[]): void {
+  /** Handles every mDNS answer, not only the first, which may have arrived while the peer was unreachable. */
+  onAnnounced(peer: PeerId, addresses: readonly string[]): void {
     if (peer === this.host.self || this.running === null) return;
-    this.learn(peer, addresses);
-    if (!this.isReached(peer)) this.redial.want(peer, byText(this.host.self, peer) < 0 ? 0 : politeMs);
+    this.addAddresses(peer, addresses);
+    if (!this.isDirectlyConnected(peer))
+      this.redial.requestDial(peer, compareStrings(this.host.self, peer) < 0 ? 0 : tieBreakDelayMs);
   }
 
-  /** A person gave an address, with or without a peer id. */
-  given(address: string): void {
-    this.givenAt.set(address, performance.now());
-    const peer = peerIn(address);
-    if (peer !== null) return this.told(peer, [address]);
-    this.redial.learn(address, [address]);
-    this.redial.want(address);
+  /** Registers a user-configured address, with or without a peer id. */
+  addConfiguredAddress(address: string): void {
+    this.unansweredSince.set(address, performance.now());
+    const peer = peerIdInAddress(address);
+    if (peer !== null) return this.onMentioned(peer, [address]);
+    this.redial.addAddresses(address, [address]);
+    this.redial.requestDial(address);
   }
 
-  /** The addresses given by a person at which no peer of the mesh was found. */
-  unanswered(): readonly string[] {
+  /** Returns the user-configured addresses where no mesh peer has answered. */
+  unansweredAddresses(): readonly string[] {
     const node = this.running?.node;
     if (node === undefined) return [];
-    // If the same list of PCs is used on each of them, it also contains this PC's own address.
-    return this.ordered(node, [...this.givenAt.keys()]).filter((address) => {
-      if (performance.now() - (this.givenAt.get(address) ?? 0) < patienceMs) return false;
-      return peerIn(address) !== this.host.self;
+    // Leave out this PC's own address, which appears when all PCs share one peer list.
+    return this.sortAddresses(node, [...this.unansweredSince.keys()]).filter((address) => {
+      if (performance.now() - (this.unansweredSince.get(address) ?? 0) < diagnosisDelayMs) return false;
+      return peerIdInAddress(address) !== this.host.self;
     });
   }
 
-  connected({ remotePeer, direct }: Connection): void {
+  onConnected({ remotePeer, direct }: Connection): void {
     const peer = remotePeer.toString() as PeerId;
-    this.serve(peer);
+    this.updateRelayReservation(peer);
     if (!direct) return;
-    this.redial.satisfied(peer);
-    // A peer that stops later does not make its address wrong.
-    for (const address of this.givenAt.keys()) if (peerIn(address) === peer) this.givenAt.delete(address);
-    // The network of this PC may be back, so other missing peers may be reachable too.
-    this.redial.wantMissing();
+    this.redial.onConnected(peer);
+    // The address has worked once, so never report it as unanswered, even if its peer stops later.
+    for (const address of this.unansweredSince.keys())
+      if (peerIdInAddress(address) === peer) this.unansweredSince.delete(address);
+    // This PC's network may have come back, so retry the other missing peers too.
+    this.redial.retryMissing();
   }
 
-  /** The key has changed, so those that could not be reached may be reachable now. */
-  again(): void {
-    this.redial.wantMissing();
+  /** Retries the missing peers. Called after a key change, which may have made them reachable. */
+  retryMissing(): void {
+    this.redial.retryMissing();
   }
 
-  disconnected({ remotePeer }: Connection): void {
+  onDisconnected({ remotePeer }: Connection): void {
     const peer = remotePeer.toString() as PeerId;
-    this.serve(peer);
-    if (this.isReached(peer)) return;
-    for (const [address, met] of this.metAt) if (met === peer) this.redial.want(address);
+    this.updateRelayReservation(peer);
+    if (this.isDirectlyConnected(peer)) return;
+    for (const [address, peerAtAddress] of this.peerByAddress)
+      if (peerAtAddress === peer) this.redial.requestDial(address);
   }
 
-  want(peer: PeerId): void {
-    this.redial.want(peer);
+  requestDial(peer: PeerId): void {
+    this.redial.requestDial(peer);
   }
 
-  /** The process of the peer has ended. */
-  ended(peer: PeerId): void {
-    this.redial.ended(peer);
-    for (const [address, met] of this.metAt) if (met === peer) this.redial.ended(address);
+  /** Records that the peer's process has exited. */
+  onPeerExited(peer: PeerId): void {
+    this.redial.onExited(peer);
+    for (const [address, peerAtAddress] of this.peerByAddress)
+      if (peerAtAddress === peer) this.redial.onExited(address);
   }
 
-  /** Does not dial the peer for this long, neither by its id nor at an address where it answered. */
-  hold(peer: PeerId, forMs: number): void {
-    this.redial.hold(peer, forMs);
-    for (const [address, met] of this.metAt) if (met === peer) this.redial.hold(address, forMs);
+  /** Suspends dialling the peer, both by id and at any address where it has answered. */
+  suspend(peer: PeerId, durationMs: number): void {
+    this.redial.suspend(peer, durationMs);
+    for (const [address, peerAtAddress] of this.peerByAddress)
+      if (peerAtAddress === peer) this.redial.suspend(address, durationMs);
   }
 
-  forget(peer: PeerId): void {
-    this.redial.forget(peer);
+  remove(peer: PeerId): void {
+    this.redial.remove(peer);
     this.vouchedFor.delete(peer);
     this.loggedReasons.delete(peer);
   }
@@ -170,120 +175,127 @@ export class Dialer {
   }
 
   /** Whether there is a direct connection. */
-  isReached(peer: PeerId): boolean {
-    return this.running !== null && hasDirect(this.running.node, peer);
+  isDirectlyConnected(peer: PeerId): boolean {
+    return this.running !== null && hasDirectConnection(this.running.node, peer);
   }
 
-  private serve(peer: PeerId): void {
-    if (this.running !== null) this.running.relays.serve(peer, connectionsTo(this.running.node, peer));
+  private updateRelayReservation(peer: PeerId): void {
+    if (this.running !== null) this.running.relays.updateReservation(peer, connectionsTo(this.running.node, peer));
   }
 
-  /** Returns true if an address was new. */
-  private learn(peer: PeerId, addresses: readonly string[]): boolean {
-    const dialable = addresses.filter(isDialable).map((one) => (peerIn(one) === null ? `${one}/p2p/${peer}` : one));
-    return this.redial.learn(
+  /** Stores a peer's dialable addresses. Returns true if any address is new. */
+  private addAddresses(peer: PeerId, addresses: readonly string[]): boolean {
+    const dialable = addresses
+      .filter(isDialable)
+      .map((address) => (peerIdInAddress(address) === null ? `${address}/p2p/${peer}` : address));
+    return this.redial.addAddresses(
       peer,
-      dialable.filter((one) => peerIn(one) === peer),
+      dialable.filter((address) => peerIdInAddress(address) === peer),
     );
   }
 
-  /** One try for Redial. `target` is a peer id, or an address given without one. */
+  /** Makes one dial attempt for `Redialer`. `target` is a peer id, or an address that was configured without an id. */
   private async dial(target: string, addresses: readonly string[]): Promise<void> {
     const node = this.running?.node;
     if (node === undefined) return;
     try {
       if (isPeerId(target)) await this.dialPeer(node, target as PeerId, addresses);
       else {
-        this.metAt.set(target, await this.dialAddress(node, target));
-        this.givenAt.delete(target);
+        this.peerByAddress.set(target, await this.dialAddress(node, target));
+        this.unansweredSince.delete(target);
       }
       this.loggedReasons.delete(target);
     } catch (error) {
-      this.reportFailure(target, dialFailure(error));
-      if (isOtherKey(error)) this.host.locked(isPeerId(target) ? addresses : [target]);
+      this.reportFailure(target, describeDialError(error));
+      if (isKeyMismatch(error)) this.host.onKeyMismatch(isPeerId(target) ? addresses : [target]);
       throw error;
     }
   }
 
-  private async dialPeer(node: Node, peer: PeerId, addresses: readonly string[]): Promise<void> {
-    const meanwhile = new Deferred(() => spawn('connecting through a relay', () => this.relay(peer)), relayAfterMs);
+  private async dialPeer(node: MeshNode, peer: PeerId, addresses: readonly string[]): Promise<void> {
+    const relayFallback = new DelayedAction(
+      () => spawn('connecting through a relay', () => this.dialViaRelay(peer)),
+      relayAfterMs,
+    );
     try {
-      const [known] = connectionsTo(node, peer);
-      const connection = known?.direct ? known : await connectAnew(node, this.ordered(node, addresses));
-      meanwhile.cancel();
+      const [existing] = connectionsTo(node, peer);
+      const connection = existing?.direct
+        ? existing
+        : await openNewConnection(node, this.sortAddresses(node, addresses));
+      relayFallback.cancel();
       this.redial.confirm(peer, connection.remoteAddr.toString());
     } catch (error) {
-      meanwhile.now();
+      relayFallback.runNow();
       throw error;
     }
   }
 
   /**
-   * Connects to every peer at an address, and returns one of them. With a connection to only one, two containers of the
-   * same service might never hear of each other. Returns this peer if the address leads to no other.
+   * Connects to every peer that an address resolves to, and returns the first. With only one connection, two containers
+   * of the same service might never find each other. Returns this peer's id if the address leads to no other peer.
    */
-  private async dialAddress(node: Node, address: string): Promise<PeerId> {
-    const addresses = this.ordered(node, await withoutName(address, this.host.lookup));
-    const dials = await Promise.allSettled(addresses.map((one) => connectAnew(node, [one])));
-    const met = new Set<PeerId>();
+  private async dialAddress(node: MeshNode, address: string): Promise<PeerId> {
+    const addresses = this.sortAddresses(node, await resolveAddress(address, this.host.lookup));
+    const dials = await Promise.allSettled(addresses.map((resolved) => openNewConnection(node, [resolved])));
+    const connectedPeers = new Set<PeerId>();
     for (const dial of dials) {
       if (dial.status === 'rejected') continue;
       const peer = dial.value.remotePeer.toString() as PeerId;
       this.redial.confirm(peer, dial.value.remoteAddr.toString());
-      // A PC can have several addresses.
-      if (met.has(peer)) discard(dial.value);
-      met.add(peer);
+      // Close the duplicate: a PC can have several addresses.
+      if (connectedPeers.has(peer)) closeInBackground(dial.value);
+      connectedPeers.add(peer);
     }
-    const [first] = met;
-    if (first !== undefined) return first;
+    const [firstPeer] = connectedPeers;
+    if (firstPeer !== undefined) return firstPeer;
     const errors = dials.flatMap((dial) => (dial.status === 'rejected' ? [dial.reason] : []));
     if (errors.every(isFromSelf)) return this.host.self;
     throw new AggregateError(errors);
   }
 
-  /** Whether a new connection to the peer works, regardless of existing ones. */
-  async probe(peer: PeerId): Promise<Probe> {
+  /** Tests whether a new connection to the peer works, regardless of existing connections. */
+  async probe(peer: PeerId): Promise<PeerProbeResult> {
     const node = this.running?.node;
     if (node === undefined) return 'unknown';
-    const addresses = this.ordered(node, this.addresses(peer));
-    const connecting = connectAnew(node, addresses).then(
+    const addresses = this.sortAddresses(node, this.addresses(peer));
+    const connecting = openNewConnection(node, addresses).then(
       (connection) => {
         connection.abort(new Error('it was only a probe'));
         return true;
       },
       () => false,
     );
-    const taken = await takesConnection(addresses);
-    if (taken === null) return 'unknown';
-    if (!taken) return 'gone';
+    const isAccepted = await acceptsConnection(addresses);
+    if (isAccepted === null) return 'unknown';
+    if (!isAccepted) return 'gone';
     return (await connecting) ? 'answers' : 'stopped';
   }
 
-  /** Whether another process there has this peer's own private key. */
+  /** Whether a process at one of these addresses has this peer's private key. */
   async isSelfAt(addresses: readonly string[]): Promise<boolean> {
     const node = this.running?.node;
     if (node === undefined) return false;
     try {
-      discard(await connectAnew(node, this.ordered(node, addresses)));
+      closeInBackground(await openNewConnection(node, this.sortAddresses(node, addresses)));
       return false;
     } catch (error) {
       return isFromSelf(error);
     }
   }
 
-  private ordered(node: Node, addresses: readonly string[]): readonly string[] {
-    return inOrder(addresses, node.services.transports.addresses().map(String));
+  private sortAddresses(node: MeshNode, addresses: readonly string[]): readonly string[] {
+    return sortForDialing(addresses, node.services.transports.addresses().map(String));
   }
 
   /** Connects through a neighbour while direct dials continue. */
-  private async relay(target: string): Promise<void> {
+  private async dialViaRelay(target: string): Promise<void> {
     const peer = target as PeerId;
     if (this.running === null || !this.vouchedFor.has(peer)) return;
     const { node, relays } = this.running;
     if (connectionsTo(node, peer).length > 0) return;
-    const through = await relays.reach(peer);
+    const through = await relays.connect(peer);
     if (through === null) return;
-    if (hasDirect(node, peer)) closeRelayed(node, peer);
+    if (hasDirectConnection(node, peer)) closeRelayed(node, peer);
     else this.host.log({ event: 'relayed', peer, through });
   }
 
@@ -296,27 +308,27 @@ export class Dialer {
   }
 }
 
-/** libp2p throws this error after the other side has proved that it has this peer's private key. */
+/** libp2p throws `InvalidPeerIdError` after the remote side has proved that it has this peer's private key. */
 const isFromSelf = (error: unknown): boolean =>
   error instanceof AggregateError && error.errors.some(({ name }: Error) => name === 'InvalidPeerIdError');
 
-function connectAnew({ services }: Node, addresses: readonly string[]): Promise<Connection> {
+function openNewConnection({ services }: MeshNode, addresses: readonly string[]): Promise<Connection> {
   const attempt = (address: string, options: DialOptions): Promise<Connection> =>
     services.transports.dial(multiaddr(address), options);
-  return firstOf(addresses, attempt, discard);
+  return raceDials(addresses, attempt, closeInBackground);
 }
 
-/** Runs an action once: after a delay, earlier with `now`, or never after `cancel`. */
-class Deferred {
+/** Runs an action at most once: after a delay, or earlier on `runNow`. `cancel` prevents it. */
+class DelayedAction {
   private readonly timer: NodeJS.Timeout;
   private action: () => void;
 
   constructor(action: () => void, afterMs: number) {
     this.action = action;
-    this.timer = setTimeout(() => this.now(), afterMs);
+    this.timer = setTimeout(() => this.runNow(), afterMs);
   }
 
-  now(): void {
+  runNow(): void {
     const { action } = this;
     this.cancel();
     action();

@@ -1,15 +1,18 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { socketAddress, tcpAddress } from '../address.ts';
+import { toSocketAddress, toTcpMultiaddr } from '../address.ts';
 
-/** Finds all IP addresses of a name. */
+/** Resolves a host name to all its IP addresses. */
 export type ResolveName = (name: string) => Promise<readonly { readonly address: string }[]>;
 
 export const systemLookup: ResolveName = (name) => lookup(name, { all: true });
 
-/** Replaces a name by its IP addresses. Each can lead to another peer, as with the containers of one service. */
-export async function withoutName(address: string, lookup: ResolveName): Promise<readonly string[]> {
-  const { host = '', port = 0 } = socketAddress(address) ?? {};
+/**
+ * Expands a DNS multiaddr to one multiaddr per IP address. Each may lead to a different peer, as with the containers of
+ * one service.
+ */
+export async function resolveAddress(address: string, lookup: ResolveName): Promise<readonly string[]> {
+  const { host = '', port = 0 } = toSocketAddress(address) ?? {};
   if (host === '' || isIP(host) !== 0) return [address];
-  return (await lookup(host)).map((found) => tcpAddress({ host: found.address, port }));
+  return (await lookup(host)).map((record) => toTcpMultiaddr({ host: record.address, port }));
 }

@@ -1,42 +1,48 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from '@libp2p/interface';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import { keepNewest } from '../../../protocol/values/keep-newest.ts';
-import { type SocketAddress, socketAddress } from '../address.ts';
-import { openAt, refusesConnection } from './probe.ts';
+import { setBounded } from '../../../protocol/values/keep-newest.ts';
+import { type SocketAddress, toSocketAddress } from '../address.ts';
+import { findOpenPorts, refusesConnection } from './probe.ts';
 
-const peersKept = 1_000;
-/** On a busy PC, the system closes the ports of a killed process up to 20 ms after its connections. */
-const pausesMs = [0, 30, 100];
+const maxTrackedPeers = 1_000;
+/**
+ * Delays before successive probes. On a busy PC, the OS closes a killed process's ports up to 20 ms after its
+ * connections.
+ */
+const probeDelaysMs = [0, 30, 100];
 
 /**
- * Where the processes of other peers accept connections. If one of them refuses, the process has ended. A port that never
- * accepted any says nothing: a firewall or router may refuse in its place.
+ * Tracks the ports where other peers have accepted connections. If a peer's tracked ports later refuse, its process has
+ * exited. A port that never accepted proves nothing, because a firewall or router may be refusing on its behalf.
  */
 export class OpenPorts {
-  readonly #known = new Map<PeerId, readonly SocketAddress[]>();
+  readonly #portsByPeer = new Map<PeerId, readonly SocketAddress[]>();
 
-  /** `listening`: the addresses that the peer has told. Only the PC at the other end of the connection is asked. */
-  async look({ remotePeer, remoteAddr, direct }: Connection, listening: readonly string[]): Promise<void> {
-    const host = socketAddress(remoteAddr.toString())?.host;
-    const ports = new Set(listening.flatMap((address) => socketAddress(address)?.port ?? []));
+  /**
+   * Probes the ports of the peer's advertised `listening` addresses. Contacts only the host at the other end of the
+   * connection.
+   */
+  async probe({ remotePeer, remoteAddr, direct }: Connection, listening: readonly string[]): Promise<void> {
+    const host = toSocketAddress(remoteAddr.toString())?.host;
+    const ports = new Set(listening.flatMap((address) => toSocketAddress(address)?.port ?? []));
     if (host === undefined || !direct) return;
     const targets = [...ports].map((port) => ({ host, port }));
-    const open = await openAt(targets);
+    const open = await findOpenPorts(targets);
     const peer = remotePeer.toString() as PeerId;
-    // The process may end while it is looked at again.
-    const known = this.#known.get(peer) ?? [];
+    // Keep ports that were open earlier: the process may exit during this probe.
+    const knownPorts = this.#portsByPeer.get(peer) ?? [];
     const wasOpen = (target: SocketAddress) =>
-      known.some((one) => one.host === target.host && one.port === target.port);
+      knownPorts.some((known) => known.host === target.host && known.port === target.port);
     const everOpen = targets.filter((target) => open.includes(target) || wasOpen(target));
-    keepNewest(this.#known, peer, everOpen, peersKept);
+    setBounded(this.#portsByPeer, peer, everOpen, maxTrackedPeers);
   }
 
-  async hasEnded(peer: PeerId): Promise<boolean> {
-    const known = this.#known.get(peer) ?? [];
-    for (const pauseMs of pausesMs) {
-      await delay(pauseMs);
-      if (await refusesConnection(known)) return true;
+  async hasExited(peer: PeerId): Promise<boolean> {
+    const knownPorts = this.#portsByPeer.get(peer) ?? [];
+    for (const delayMs of probeDelaysMs) {
+      await delay(delayMs);
+      if (await refusesConnection(knownPorts)) return true;
     }
     return false;
   }

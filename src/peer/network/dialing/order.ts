@@ -1,9 +1,9 @@
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
-import { socketAddress } from '../address.ts';
+import { toSocketAddress } from '../address.ts';
 
-/** The networks that this PC belongs to. */
-export function ownNetworks(
+/** Returns a predicate that tests whether a host is in one of this PC's subnets. */
+export function createSubnetMatcher(
   interfaces: NodeJS.Dict<readonly NetworkInterfaceInfo[]> = networkInterfaces(),
 ): (host: string) => boolean {
   const networks = new BlockList();
@@ -20,22 +20,22 @@ export function ownNetworks(
 const familyOf = (host: string): 'ipv4' | 'ipv6' => (isIPv6(host) ? 'ipv6' : 'ipv4');
 
 /**
- * Sorts the addresses of another peer for dialling: first those in this PC's own networks, then the others in the given
- * order. Addresses that this peer also has are left out, because they lead back to it. That is common: all PCs use the
- * same port, and many have the same internal networks, such as Docker's 172.17.0.1.
+ * Sorts a peer's addresses for dialling: this PC's subnets first, then the rest in their given order. Omits addresses
+ * that this peer also has, because they would lead back to it. Such overlaps are common: all PCs use the same port, and
+ * many share internal addresses such as Docker's 172.17.0.1.
  */
-export function inOrder(
+export function sortForDialing(
   addresses: readonly string[],
-  own: readonly string[],
-  isNear: (host: string) => boolean = ownNetworks(),
+  localAddresses: readonly string[],
+  isInLocalSubnet: (host: string) => boolean = createSubnetMatcher(),
 ): readonly string[] {
-  const here = new Set(own.map(keyOf));
-  const others = addresses.filter((address) => !here.has(keyOf(address)));
-  const near = others.filter((address) => isNear(socketAddress(address)?.host ?? ''));
-  return [...near, ...others.filter((address) => !near.includes(address))];
+  const localKeys = new Set(localAddresses.map(hostPortKey));
+  const remote = addresses.filter((address) => !localKeys.has(hostPortKey(address)));
+  const sameSubnet = remote.filter((address) => isInLocalSubnet(toSocketAddress(address)?.host ?? ''));
+  return [...sameSubnet, ...remote.filter((address) => !sameSubnet.includes(address))];
 }
 
-function keyOf(address: string): string {
-  const socket = socketAddress(address);
+function hostPortKey(address: string): string {
+  const socket = toSocketAddress(address);
   return socket === null ? address : `${socket.host} ${socket.port}`;
 }

@@ -1,43 +1,42 @@
 import type { Socket } from 'node:net';
 import type { networkInterfaces } from 'node:os';
 import type { Connection, MessageStream } from '@libp2p/interface';
-import { socketAddress } from '../address.ts';
+import { toSocketAddress } from '../address.ts';
 
 /**
- * Tracks this PC's address in each open connection. If that address disappears, the connection is dead, but neither
- * side is told, because the system keeps sending from the old address.
+ * Tracks the local IP address of each open connection. If that address disappears, the connection is dead, but neither
+ * side gets an error, because the OS keeps sending from the old address.
  */
-export class OwnEnds {
+export class LocalEndpoints {
   private readonly byRemote = new Map<string, string>();
 
-  /** A new TCP connection, before any data is sent. */
+  /** Registers a new TCP connection. Call it before any data is sent. */
   add(connection: MessageStream): void {
     // libp2p does not expose the socket in its types.
     const { socket, remoteAddr } = connection as { socket?: Socket; remoteAddr?: Connection['remoteAddr'] };
-    const remote = remoteAddr === undefined ? null : keyOf(remoteAddr);
+    const remote = remoteAddr === undefined ? null : hostPortKey(remoteAddr);
     if (socket?.localAddress === undefined || remote === null) return;
     this.byRemote.set(remote, socket.localAddress);
     connection.addEventListener('close', () => this.byRemote.delete(remote));
   }
 
-  isLost({ remoteAddr }: Pick<Connection, 'remoteAddr'>, current: ReadonlySet<string>): boolean {
-    const address = this.byRemote.get(keyOf(remoteAddr) ?? '');
-    return address !== undefined && isGone(address, current);
+  isLost({ remoteAddr }: Pick<Connection, 'remoteAddr'>, currentAddresses: ReadonlySet<string>): boolean {
+    const address = this.byRemote.get(hostPortKey(remoteAddr) ?? '');
+    return address !== undefined && isGone(address, currentAddresses);
   }
 
-  /** Whether any connection is lost. */
-  someAreLost(current: ReadonlySet<string>): boolean {
-    return [...this.byRemote.values()].some((address) => isGone(address, current));
+  hasLostConnections(currentAddresses: ReadonlySet<string>): boolean {
+    return [...this.byRemote.values()].some((address) => isGone(address, currentAddresses));
   }
 }
 
-const isGone = (address: string, current: ReadonlySet<string>): boolean =>
-  !current.has(address) && !/^(127\.|::1$)/.test(address);
+const isGone = (address: string, currentAddresses: ReadonlySet<string>): boolean =>
+  !currentAddresses.has(address) && !/^(127\.|::1$)/.test(address);
 
-export const addressesOf = (interfaces: ReturnType<typeof networkInterfaces>): ReadonlySet<string> =>
+export const interfaceAddresses = (interfaces: ReturnType<typeof networkInterfaces>): ReadonlySet<string> =>
   new Set(Object.values(interfaces).flatMap((entries) => (entries ?? []).map(({ address }) => address)));
 
-function keyOf(remote: Connection['remoteAddr']): string | null {
-  const socket = socketAddress(remote.toString());
+function hostPortKey(remote: Connection['remoteAddr']): string | null {
+  const socket = toSocketAddress(remote.toString());
   return socket && `${socket.host} ${socket.port}`;
 }

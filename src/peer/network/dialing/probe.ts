@@ -1,15 +1,15 @@
 import { connect } from 'node:net';
 import { codeOf } from '../../../base/retry.ts';
-import { type SocketAddress, socketAddress } from '../address.ts';
+import { type SocketAddress, toSocketAddress } from '../address.ts';
 
-const probeMs = 2_000;
+const probeTimeoutMs = 2_000;
 
 /**
- * Whether one of the addresses accepts a TCP connection. Null if none can be tried. The kernel accepts it even for a
- * stopped process, but not on a host that is off or unreachable.
+ * Whether any of the addresses accepts a TCP connection. Returns null if none can be tried. The kernel accepts even for
+ * a suspended process, but not if the host is off or unreachable.
  */
-export async function takesConnection(addresses: readonly string[]): Promise<boolean | null> {
-  const targets = addresses.flatMap((address) => socketAddress(address) ?? []);
+export async function acceptsConnection(addresses: readonly string[]): Promise<boolean | null> {
+  const targets = addresses.flatMap((address) => toSocketAddress(address) ?? []);
   if (targets.length === 0) return null;
   return Promise.any(targets.map(tryConnect)).then(
     () => true,
@@ -17,21 +17,24 @@ export async function takesConnection(addresses: readonly string[]): Promise<boo
   );
 }
 
-/** Those of the addresses that accept a connection now. */
-export async function openAt(targets: readonly SocketAddress[]): Promise<readonly SocketAddress[]> {
-  const found = await Promise.allSettled(targets.map(tryConnect));
-  return targets.filter((_, index) => found[index]?.status === 'fulfilled');
+/** Returns the addresses that currently accept a connection. */
+export async function findOpenPorts(targets: readonly SocketAddress[]): Promise<readonly SocketAddress[]> {
+  const results = await Promise.allSettled(targets.map(tryConnect));
+  return targets.filter((_, index) => results[index]?.status === 'fulfilled');
 }
 
-/** Whether the PC answers at all these addresses, and no process accepts the connection. */
+/** Whether every address fails with ECONNREFUSED: the host is up, but no process listens. */
 export async function refusesConnection(targets: readonly SocketAddress[]): Promise<boolean> {
-  const found = await Promise.allSettled(targets.map(tryConnect));
-  return found.length > 0 && found.every((one) => one.status === 'rejected' && codeOf(one.reason) === 'ECONNREFUSED');
+  const results = await Promise.allSettled(targets.map(tryConnect));
+  return (
+    results.length > 0 &&
+    results.every((result) => result.status === 'rejected' && codeOf(result.reason) === 'ECONNREFUSED')
+  );
 }
 
 const tryConnect = ({ host, port }: SocketAddress): Promise<void> =>
   new Promise((resolve, reject) => {
-    const socket = connect({ host, port, timeout: probeMs });
+    const socket = connect({ host, port, timeout: probeTimeoutMs });
     const fail = (error = new Error('it does not answer')): void => {
       socket.destroy();
       reject(error);
@@ -40,6 +43,7 @@ const tryConnect = ({ host, port }: SocketAddress): Promise<void> =>
       socket.destroy();
       resolve();
     });
-    // If this process was busy, the connection may have been accepted long ago, which it reads only after its timers.
+    // Defer the timeout by one event loop phase. If this process was busy, the timer fires before a pending `connect`
+    // event is read.
     socket.once('error', fail).once('timeout', () => setImmediate(() => fail()));
   });

@@ -1,129 +1,135 @@
 import { spawn } from '../../../base/supervisor.ts';
 import { Backoff } from './backoff.ts';
 
-/** Tries one target once. Rejects if there is no connection. */
+/** Dials a target once. Rejects if the dial fails. */
 export type DialPeer = (target: string, addresses: readonly string[]) => Promise<void>;
 
-const firstRetryMs = 250;
-/** When a cable is plugged in again, the peers behind it are reconnected within 5 s, even without an announcement. */
-const lastRetryMs = 3_000;
+const minRetryMs = 250;
+/** Cap on the backoff. When a cable is plugged back in, peers reconnect within 5 s even without an announcement. */
+const maxRetryMs = 3_000;
 /**
- * A target that was missing for longer is off, or on another network. Its address may even belong to a stranger's device
- * by now. It is tried rarely, until something shows that it may be back.
+ * How long a missing target is retried quickly. After that it is probably off or on another network, and its address
+ * may belong to another device. It is then retried slowly until there is a sign that it is back.
  */
-const patientMs = 2 * 60_000;
-/** A peer whose process has ended dials the others at its next start. This covers a restart. */
-const endedPatientMs = 15_000;
-const rareRetryMs = 60_000;
-/** Anybody on the local network can announce peers that do not exist. */
-const targetsKept = 500;
-/** Addresses kept per target. A PC with many containers and virtual machines can have this many. */
-const addressesKept = 32;
+const fastRetryWindowMs = 2 * 60_000;
+/**
+ * The shorter window for a peer whose process has exited. It covers a restart. After a later start, that peer dials the
+ * others itself.
+ */
+const exitedRetryWindowMs = 15_000;
+const slowRetryMs = 60_000;
+/** Bounds memory: anyone on the local network can announce fake peers. */
+const maxTargets = 500;
+/** Maximum number of addresses per target. A PC with many containers and virtual machines can reach it. */
+const maxAddressesPerTarget = 32;
 
-interface Entry {
+interface TargetState {
   readonly target: string;
   readonly backoff: Backoff;
   /** Newest first. */
   addresses: readonly string[];
-  /** The address that worked last. */
+  /** The address that last worked. */
   confirmed: string | null;
-  wanted: boolean;
-  /** Since when it is wanted, as far as this peer knows. */
-  wantedAt: number;
-  /** Its process has ended since it was last connected. */
-  hasEnded: boolean;
-  dialling: boolean;
-  heldUntil: number;
+  shouldDial: boolean;
+  /** When a dial was last requested. */
+  requestedAt: number;
+  /** Whether the target's process has exited since the last connection. */
+  hasExited: boolean;
+  isDialling: boolean;
+  suspendedUntil: number;
   timer: NodeJS.Timeout | null;
   /** When the timer fires. */
   dueAt: number;
 }
 
 /**
- * Remembers the addresses of each target (a peer or an address without a peer id), and dials the wanted ones forever
- * with back-off. A PC that was off for a week is reconnected within seconds of its return, because it dials the others
- * or is announced.
+ * Stores the addresses of each target (a peer id, or an address without one) and redials missing targets forever with
+ * backoff. A PC that was off for a week still reconnects within seconds, because it dials the others or announces
+ * itself.
  */
-export class Redial {
+export class Redialer {
   private readonly dial: DialPeer;
-  private readonly entries = new Map<string, Entry>();
+  private readonly entries = new Map<string, TargetState>();
   private running = false;
 
   constructor(dial: DialPeer) {
     this.dial = dial;
   }
 
-  /** Returns true if an address was new. */
-  learn(target: string, addresses: readonly string[]): boolean {
-    if (!this.entries.has(target) && this.entries.size >= targetsKept) return false;
-    const entry = this.entry(target);
+  /** Adds addresses for a target. Returns true if any address is new. */
+  addAddresses(target: string, addresses: readonly string[]): boolean {
+    if (!this.entries.has(target) && this.entries.size >= maxTargets) return false;
+    const entry = this.getOrCreateEntry(target);
     const isNew = addresses.some((address) => !entry.addresses.includes(address));
-    entry.addresses = [...new Set([...addresses, ...entry.addresses])].slice(0, addressesKept);
+    entry.addresses = [...new Set([...addresses, ...entry.addresses])].slice(0, maxAddressesPerTarget);
     return isNew;
   }
 
-  /** A connection to this address succeeded, so it will be tried first. */
+  /** Marks an address as working, so that it is tried first. */
   confirm(target: string, address: string): void {
-    this.learn(target, [address]);
-    this.entry(target).confirmed = address;
+    this.addAddresses(target, [address]);
+    this.getOrCreateEntry(target).confirmed = address;
   }
 
-  /** The address that worked last comes first. */
+  /** Returns the target's addresses, starting with the address that last worked. */
   addresses(target: string): readonly string[] {
     const { addresses = [], confirmed = null } = this.entries.get(target) ?? {};
-    return confirmed === null ? addresses : [confirmed, ...addresses.filter((one) => one !== confirmed)];
+    return confirmed === null ? addresses : [confirmed, ...addresses.filter((address) => address !== confirmed)];
   }
 
-  /** The target seems to be up but is not connected. Dials it after `afterMs` and resets the back-off. */
-  want(target: string, afterMs = 0): void {
+  /**
+   * Dials the target after `afterMs` and resets its backoff. Call it when the target seems to be up but is not
+   * connected.
+   */
+  requestDial(target: string, afterMs = 0): void {
     const entry = this.entries.get(target);
     if (entry === undefined) return;
-    entry.wanted = true;
-    entry.wantedAt = performance.now();
+    entry.shouldDial = true;
+    entry.requestedAt = performance.now();
     entry.backoff.reset();
     // A burst of announcements must not delay the dial repeatedly.
     const isSooner = entry.timer === null || performance.now() + afterMs < entry.dueAt;
-    if (!entry.dialling && isSooner) this.schedule(entry, afterMs);
+    if (!entry.isDialling && isSooner) this.schedule(entry, afterMs);
   }
 
-  /** The target has not merely become unreachable, so it is soon tried only rarely. */
-  ended(target: string): void {
+  /** Records that the target's process has exited, so that retries slow down sooner. */
+  onExited(target: string): void {
     const entry = this.entries.get(target);
-    if (entry?.wanted) entry.hasEnded = true;
+    if (entry?.shouldDial) entry.hasExited = true;
   }
 
-  /** The network has changed, so missing targets may be reachable again. */
-  wantMissing(): void {
-    for (const { target, wanted, backoff } of this.entries.values())
-      if (wanted && backoff.hasFailed()) this.want(target);
+  /** Retries all targets whose dials have failed, for example after a network change. */
+  retryMissing(): void {
+    for (const { target, shouldDial, backoff } of this.entries.values())
+      if (shouldDial && backoff.hasFailed()) this.requestDial(target);
   }
 
-  /** The target is connected, so it need not be dialled. */
-  satisfied(target: string): void {
+  /** Stops dialling a target that is now connected. */
+  onConnected(target: string): void {
     const entry = this.entries.get(target);
     if (entry === undefined) return;
-    entry.wanted = false;
-    entry.hasEnded = false;
+    entry.shouldDial = false;
+    entry.hasExited = false;
     entry.backoff.reset();
     clearTimer(entry);
   }
 
-  /** Does not dial the target for this long, even if it is announced again. */
-  hold(target: string, forMs: number): void {
-    const entry = this.entry(target);
-    entry.heldUntil = performance.now() + forMs;
-    if (entry.timer !== null) this.schedule(entry, forMs);
+  /** Suspends dialling the target, even if it is announced again. */
+  suspend(target: string, durationMs: number): void {
+    const entry = this.getOrCreateEntry(target);
+    entry.suspendedUntil = performance.now() + durationMs;
+    if (entry.timer !== null) this.schedule(entry, durationMs);
   }
 
-  forget(target: string): void {
-    this.satisfied(target);
+  remove(target: string): void {
+    this.onConnected(target);
     this.entries.delete(target);
   }
 
   /** Nothing is dialled before this call. */
   start(): void {
     this.running = true;
-    for (const entry of this.entries.values()) if (entry.wanted) this.schedule(entry, 0);
+    for (const entry of this.entries.values()) if (entry.shouldDial) this.schedule(entry, 0);
   }
 
   stop(): void {
@@ -131,19 +137,19 @@ export class Redial {
     for (const entry of this.entries.values()) clearTimer(entry);
   }
 
-  private entry(target: string): Entry {
-    const known = this.entries.get(target);
-    if (known !== undefined) return known;
-    const entry: Entry = {
+  private getOrCreateEntry(target: string): TargetState {
+    const existing = this.entries.get(target);
+    if (existing !== undefined) return existing;
+    const entry: TargetState = {
       target,
-      backoff: new Backoff(firstRetryMs, lastRetryMs),
+      backoff: new Backoff(minRetryMs, maxRetryMs),
       addresses: [],
       confirmed: null,
-      wanted: false,
-      wantedAt: 0,
-      hasEnded: false,
-      dialling: false,
-      heldUntil: 0,
+      shouldDial: false,
+      requestedAt: 0,
+      hasExited: false,
+      isDialling: false,
+      suspendedUntil: 0,
       timer: null,
       dueAt: 0,
     };
@@ -151,36 +157,37 @@ export class Redial {
     return entry;
   }
 
-  private schedule(entry: Entry, afterMs: number): void {
+  private schedule(entry: TargetState, afterMs: number): void {
     clearTimer(entry);
     if (!this.running || entry.addresses.length === 0) return;
-    const delayMs = Math.max(afterMs, entry.heldUntil - performance.now());
+    const delayMs = Math.max(afterMs, entry.suspendedUntil - performance.now());
     entry.dueAt = performance.now() + delayMs;
-    if (delayMs <= 0) spawn('dialling a peer', () => this.try(entry));
-    else entry.timer = setTimeout(() => spawn('dialling a peer', () => this.try(entry)), delayMs);
+    if (delayMs <= 0) spawn('dialling a peer', () => this.attemptDial(entry));
+    else entry.timer = setTimeout(() => spawn('dialling a peer', () => this.attemptDial(entry)), delayMs);
   }
 
-  private async try(entry: Entry): Promise<void> {
+  private async attemptDial(entry: TargetState): Promise<void> {
     entry.timer = null;
-    entry.dialling = true;
+    entry.isDialling = true;
     const connected = await this.dial(entry.target, this.addresses(entry.target)).then(
       () => true,
       () => false,
     );
-    entry.dialling = false;
-    if (connected) this.satisfied(entry.target);
-    else if (entry.wanted && this.entries.get(entry.target) === entry) this.schedule(entry, pauseMs(entry));
+    entry.isDialling = false;
+    if (connected) this.onConnected(entry.target);
+    else if (entry.shouldDial && this.entries.get(entry.target) === entry)
+      this.schedule(entry, nextRetryDelayMs(entry));
   }
 }
 
-function pauseMs({ backoff, wantedAt, hasEnded }: Entry): number {
-  const soonMs = backoff.nextMs();
-  return performance.now() - wantedAt < (hasEnded ? endedPatientMs : patientMs)
-    ? soonMs
-    : (soonMs / lastRetryMs) * rareRetryMs;
+function nextRetryDelayMs({ backoff, requestedAt, hasExited }: TargetState): number {
+  const backoffMs = backoff.nextMs();
+  return performance.now() - requestedAt < (hasExited ? exitedRetryWindowMs : fastRetryWindowMs)
+    ? backoffMs
+    : (backoffMs / maxRetryMs) * slowRetryMs;
 }
 
-function clearTimer(entry: Entry): void {
+function clearTimer(entry: TargetState): void {
   if (entry.timer !== null) clearTimeout(entry.timer);
   entry.timer = null;
 }

@@ -3,7 +3,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 
 export interface DialOptions {
   readonly signal: AbortSignal;
-  /** Called when the host has accepted the connection, before its process has answered. */
+  /** Called when the TCP connection is established, before the remote process has answered. */
   readonly accepted?: () => void;
 }
 
@@ -14,13 +14,13 @@ interface TransportManager {
 }
 
 /**
- * Direct access to the node's transports. In the node's own dial queue, the addresses of a peer wait for each other.
+ * Direct access to the node's transports. It bypasses libp2p's dial queue, which tries a peer's addresses one after
+ * another.
  */
 export interface Transports {
   dial(address: Multiaddr, options: DialOptions): Promise<Connection>;
   /**
-   * The addresses on which this node listens. The node itself hides public addresses until an external server has
-   * tested them.
+   * Returns all listen addresses. libp2p's own list hides public addresses until an external server has verified them.
    */
   addresses(): readonly Multiaddr[];
 }

@@ -1,24 +1,23 @@
 import type { RemoteInfo } from 'node:dgram';
 import type { ResponsePacket } from 'multicast-dns';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import { keepNewest } from '../../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../../protocol/values/keep-newest.ts';
 import { meshServiceName, meshTag } from '../door/mesh-key.ts';
-import { answerBeacon, askForMeshes, meshesIn } from './beacon.ts';
-import { type Interfaces, LanSocket } from './multicast.ts';
+import { answerBeacon, parseNearbyMeshes, queryMeshes } from './beacon.ts';
+import { LanSocket, type NetworkInterfaces } from './multicast.ts';
 import { PeerRecords, type PeerRecordsOptions } from './peer-records.ts';
-import { opened, type Records, type Sender, sealed, sealIn } from './seal.ts';
+import { type AnnouncementSender, type DnsRecords, extractSeal, sealRecords, verifySealedRecords } from './seal.ts';
 
-const queryEveryMs = 10_000;
-/** A peer without neighbours asks more often at first. */
-const aloneEveryMs = 2_000;
-const aloneQueries = 60;
-/** Every peer answers every query. So in meshes larger than this, they ask less often. */
-const smallMesh = 30;
-/** The announcements that are remembered. */
-const maxKnown = 256;
+const queryIntervalMs = 10_000;
+/** A peer without neighbours uses this shorter interval for its first `maxFastQueries` queries. */
+const fastQueryIntervalMs = 2_000;
+const maxFastQueries = 60;
+/** Above this mesh size the query interval grows, because every peer answers every query. */
+const smallMeshSize = 30;
+const maxCachedAnnouncements = 256;
 
-/** A peer that has announced itself. */
-export interface Heard extends Sender {
+/** A peer's verified mDNS announcement. */
+export interface PeerAnnouncement extends AnnouncementSender {
   readonly peer: PeerId;
   readonly addresses: readonly string[];
   /** The IP address that the announcement came from. */
@@ -27,14 +26,14 @@ export interface Heard extends Sender {
 
 export interface LanDiscoveryOptions extends Omit<PeerRecordsOptions, 'serviceName'> {
   readonly mesh: { readonly name: string; readonly key: Uint8Array };
-  readonly self: Sender & { readonly peer: PeerId };
-  /** The same meaning as for `LanSocket`. */
+  readonly self: AnnouncementSender & { readonly peer: PeerId };
+  /** See the constructor of `LanSocket`. */
   readonly interfaces: readonly string[] | null;
   neighbours(): number;
-  /** Called for every answer, not only for a peer's first one. An answer that is repeated is the same object. */
-  onPeer(peer: Heard): void;
-  /** Another process announces this peer's own identity. */
-  onCopy(copy: Heard): void;
+  /** Called for every answer, not only for a peer's first. A repeated answer yields the same object. */
+  onPeer(peer: PeerAnnouncement): void;
+  /** Called when another process announces this peer's identity. */
+  onDuplicate(duplicate: PeerAnnouncement): void;
   onOtherMesh(name: string, host: string): void;
   onProblem(reason: string): void;
 }
@@ -45,10 +44,13 @@ export class LanDiscovery {
   private readonly serviceName: string;
   private readonly socket: LanSocket;
   private readonly records: PeerRecords;
-  /** By the source and the seal, which covers everything in them. Most announcements only repeat the last one. */
-  private readonly known = new Map<string, Heard>();
+  /**
+   * Verified announcements, keyed by source address and seal. The seal covers the whole content, and most announcements
+   * are repeats.
+   */
+  private readonly cache = new Map<string, PeerAnnouncement>();
   private queryTimer: NodeJS.Timeout | null = null;
-  /** The queries since this peer was last connected, or on another network. */
+  /** The number of queries since this peer last had a neighbour or changed its network. */
   private queriesAlone = 0;
 
   constructor(options: LanDiscoveryOptions) {
@@ -59,28 +61,29 @@ export class LanDiscovery {
     this.socket.on('query', ({ questions = [] }) => {
       if (!questions.some(({ name }) => name === this.serviceName)) return;
       this.announce();
-      // All peers hear the answers, so the mesh needs only one query at a time.
-      this.askLater();
+      // Postpone the next query: all peers receive the answers, so one query serves the whole mesh.
+      this.scheduleQuery();
     });
-    this.socket.on('response', (packet, from) => this.hear(packet, from));
+    this.socket.on('response', (packet, from) => this.onResponse(packet, from));
     if (options.addresses().length > 0) answerBeacon(this.socket, options.mesh);
     this.socket.onChange(() => {
-      // A firewall may keep the others' answers from this peer. Then they must learn its new address and dial it.
+      // Announce unprompted: a firewall may block answers to this peer, so the other peers must learn its new address
+      // and dial it.
       this.queriesAlone = 0;
       this.announce();
-      this.ask();
+      this.query();
     });
-    this.ask();
+    this.query();
   }
 
-  /** The interfaces that this PC has now. */
-  follow(interfaces: Interfaces): void {
-    this.socket.follow(interfaces);
+  /** Passes this PC's current interfaces to the socket. */
+  updateInterfaces(interfaces: NetworkInterfaces): void {
+    this.socket.updateInterfaces(interfaces);
   }
 
-  /** See `LanSocket`. */
-  refusal(): string | null {
-    return this.socket.refusal();
+  /** Returns the error code if the OS blocks multicast, otherwise null. */
+  sendErrorCode(): string | null {
+    return this.socket.sendErrorCode();
   }
 
   stop(): void {
@@ -92,49 +95,51 @@ export class LanDiscovery {
     const records = this.records.write();
     const { self, mesh } = this.options;
     const sender = { name: self.name, startedAt: self.startedAt };
-    if (records.length > 0) this.socket.respond(sealed(records, sender, mesh.key));
+    if (records.length > 0) this.socket.respond(sealRecords(records, sender, mesh.key));
   }
 
-  private hear(packet: ResponsePacket, { address: host }: RemoteInfo): void {
+  private onResponse(packet: ResponsePacket, { address: host }: RemoteInfo): void {
     const { mesh, self } = this.options;
-    const heard = this.peerIn(packet, host);
-    if (heard?.peer === self.peer) this.options.onCopy(heard);
-    else if (heard !== null) this.options.onPeer(heard);
-    for (const { tag, name } of meshesIn(packet)) {
+    const announced = this.readAnnouncement(packet, host);
+    if (announced?.peer === self.peer) this.options.onDuplicate(announced);
+    else if (announced !== null) this.options.onPeer(announced);
+    for (const { tag, name } of parseNearbyMeshes(packet)) {
       if (tag !== meshTag(mesh.key)) this.options.onOtherMesh(name, host);
     }
   }
 
-  private peerIn({ answers = [] }: ResponsePacket, host: string): Heard | null {
-    const name = `${host} ${sealIn(answers)?.toString('latin1')}`;
-    const heard = this.known.get(name) ?? this.opened(answers, host);
-    if (heard !== null) keepNewest(this.known, name, heard, maxKnown);
-    return heard;
+  private readAnnouncement({ answers = [] }: ResponsePacket, host: string): PeerAnnouncement | null {
+    const cacheKey = `${host} ${extractSeal(answers)?.toString('latin1')}`;
+    const announced = this.cache.get(cacheKey) ?? this.verifyAnnouncement(answers, host);
+    if (announced !== null) setBounded(this.cache, cacheKey, announced, maxCachedAnnouncements);
+    return announced;
   }
 
-  private opened(answers: Records, host: string): Heard | null {
-    const announcement = opened(answers, this.options.mesh.key);
+  private verifyAnnouncement(answers: DnsRecords, host: string): PeerAnnouncement | null {
+    const announcement = verifySealedRecords(answers, this.options.mesh.key);
     if (announcement === null) return null;
-    const found = this.records.read(announcement.records);
-    if (found === null) return null;
-    const { id, multiaddrs } = found;
+    const peerInfo = this.records.read(announcement.records);
+    if (peerInfo === null) return null;
+    const { id, multiaddrs } = peerInfo;
     return { ...announcement.sender, peer: id.toString() as PeerId, addresses: multiaddrs.map(String), host };
   }
 
-  private ask(): void {
+  private query(): void {
     this.socket.query(this.serviceName, 'PTR');
     const isAlone = this.options.neighbours() === 0;
-    if (isAlone) askForMeshes(this.socket);
+    if (isAlone) queryMeshes(this.socket);
     this.queriesAlone = isAlone ? this.queriesAlone + 1 : 0;
-    this.askLater();
+    this.scheduleQuery();
   }
 
-  /** Varied, so that the peers do not all ask at the same moment. */
-  private askLater(): void {
+  /** Schedules the next query, with jitter so that peers do not query simultaneously. */
+  private scheduleQuery(): void {
     if (this.queryTimer !== null) clearTimeout(this.queryTimer);
     const neighbours = this.options.neighbours();
-    const isHurried = neighbours === 0 && this.queriesAlone < aloneQueries;
-    const everyMs = isHurried ? aloneEveryMs : queryEveryMs * Math.max(1, (neighbours + 1) / smallMesh);
-    this.queryTimer = setTimeout(() => this.ask(), everyMs * (1 + Math.random() / 4));
+    const useFastInterval = neighbours === 0 && this.queriesAlone < maxFastQueries;
+    const intervalMs = useFastInterval
+      ? fastQueryIntervalMs
+      : queryIntervalMs * Math.max(1, (neighbours + 1) / smallMeshSize);
+    this.queryTimer = setTimeout(() => this.query(), intervalMs * (1 + Math.random() / 4));
   }
 }

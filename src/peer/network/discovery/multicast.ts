@@ -7,56 +7,59 @@ type Answers = Parameters<MulticastDNS['respond']>[0];
 type Listener = (packet: unknown) => void;
 
 /** What `networkInterfaces` returns. */
-export type Interfaces = NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
-
-/** A multicast has no host that could be unreachable: macOS answers so without the Local Network permission. */
-const refusalCodes: readonly string[] = ['EHOSTUNREACH', 'EPERM', 'EACCES'];
-
-/** The group of mDNS over IPv6. */
-const group6 = 'ff02::fb';
+export type NetworkInterfaces = NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
 
 /**
- * Where to send from: one IPv4 address for each interface that leads to other machines, or `::%eth0` if the interface
- * has only IPv6. The loopback address if there is no such interface.
+ * Error codes that mean the OS blocks multicast. macOS reports EHOSTUNREACH when the Local Network permission is
+ * missing.
  */
-export function lanInterfaces(interfaces: Interfaces = networkInterfaces()): readonly string[] {
+const blockedErrorCodes: readonly string[] = ['EHOSTUNREACH', 'EPERM', 'EACCES'];
+
+const ipv6MdnsGroup = 'ff02::fb';
+
+/**
+ * Returns the source addresses for sending: one IPv4 address per external interface, or `::%eth0` for an IPv6-only
+ * interface. Falls back to loopback if there is no external interface.
+ */
+export function lanInterfaces(interfaces: NetworkInterfaces = networkInterfaces()): readonly string[] {
   const all = Object.entries(interfaces).map(([name, entries = []]) => {
-    const first = entries.find(({ family }) => family === 'IPv4');
+    const ipv4 = entries.find(({ family }) => family === 'IPv4');
     const isRouted = entries.some(({ family, address }) => family === 'IPv6' && !isLinkLocal(address));
-    return { source: first?.address ?? `::%${name}`, isInternal: entries.some(({ internal }) => internal), isRouted };
+    return { source: ipv4?.address ?? `::%${name}`, isInternal: entries.some(({ internal }) => internal), isRouted };
   });
   const external = all.filter(({ isInternal }) => !isInternal);
-  // The virtual interface of a container has a link-local address too, but leads to no other machine.
-  const useful = external.filter(({ source, isRouted }) => !isIPv6(source) || isRouted);
-  const chosen = [useful, external, all].find((some) => some.length > 0) ?? [];
+  // Skip interfaces with only a link-local address, such as a container's virtual interface. They lead to no other
+  // machine.
+  const routable = external.filter(({ source, isRouted }) => !isIPv6(source) || isRouted);
+  const chosen = [routable, external, all].find((candidates) => candidates.length > 0) ?? [];
   return chosen.map(({ source }) => source).sort();
 }
 
 const isLinkLocal = (address: string): boolean => /^fe[89ab]/i.test(address);
 
 /**
- * mDNS on several interfaces. One socket receives on all interfaces with IPv4, and each interface has its own socket
- * for sending. A single socket would send only on the interface of the default route or, without a default route,
- * silently nowhere. If the interfaces change, for example because a laptop is on another network, the sockets are
- * opened again.
+ * An mDNS socket that spans several interfaces. One socket receives on all IPv4 interfaces, and each interface has its
+ * own sending socket. A single socket would send only on the default route's interface, or silently nowhere without a
+ * default route. The sockets are reopened when the interfaces change, for example when a laptop moves to another
+ * network.
  */
 export class LanSocket {
-  private readonly fixed: readonly string[] | null;
+  private readonly fixedInterfaces: readonly string[] | null;
   private readonly onProblem: (reason: string) => void;
   private readonly reported = new Set<string>();
   private readonly listeners: { readonly event: 'query' | 'response'; readonly listener: Listener }[] = [];
-  /** The error code of each sender whose last query the system has refused. */
-  private readonly refusals = new Map<MulticastDNS, string>();
-  private changed: () => void = () => {};
+  /** The error code of each sender whose last query the OS blocked. */
+  private readonly sendErrors = new Map<MulticastDNS, string>();
+  private changeListener: () => void = () => {};
   private interfaces: readonly string[];
   private sockets: Sockets;
 
   /**
-   * `interfaces` has the form that `lanInterfaces` returns. Null follows the interfaces of this PC. `onProblem` is
-   * called once for each problem, such as an interface without multicast or a port that cannot be shared.
+   * `interfaces` has the format that `lanInterfaces` returns. Pass null to track this PC's interfaces. `onProblem` is
+   * called once per problem, such as an interface without multicast or a port that cannot be shared.
    */
   constructor(interfaces: readonly string[] | null, onProblem: (reason: string) => void) {
-    this.fixed = interfaces;
+    this.fixedInterfaces = interfaces;
     this.onProblem = onProblem;
     this.interfaces = interfaces ?? lanInterfaces();
     this.sockets = this.open();
@@ -70,40 +73,40 @@ export class LanSocket {
     return this;
   }
 
-  /** Called after the interfaces have changed: a cable is plugged in again, or the PC is on another network. */
+  /** Sets the listener that is called after the interfaces have changed. */
   onChange(listener: () => void): void {
-    this.changed = listener;
+    this.changeListener = listener;
   }
 
   query(serviceName: string, type: 'PTR' | 'TXT'): void {
     for (const sender of this.sockets.senders)
-      sender.query([{ name: serviceName, type }], (error) => this.noteSent(sender, error));
+      sender.query([{ name: serviceName, type }], (error) => this.recordSendResult(sender, error));
   }
 
-  /** The error code with which this PC refuses to send to the local network; null if it sends. */
-  refusal(): string | null {
-    return this.refusals.values().next().value ?? null;
+  /** Returns the error code if the OS blocks multicast, otherwise null. */
+  sendErrorCode(): string | null {
+    return this.sendErrors.values().next().value ?? null;
   }
 
-  private noteSent(sender: MulticastDNS, error: NodeJS.ErrnoException | null): void {
+  private recordSendResult(sender: MulticastDNS, error: NodeJS.ErrnoException | null): void {
     const code = error?.code ?? '';
-    if (refusalCodes.includes(code) && this.sockets.senders.includes(sender)) this.refusals.set(sender, code);
-    else this.refusals.delete(sender);
+    if (blockedErrorCodes.includes(code) && this.sockets.senders.includes(sender)) this.sendErrors.set(sender, code);
+    else this.sendErrors.delete(sender);
   }
 
   respond(answers: Answers): void {
     for (const sender of this.sockets.senders) sender.respond(answers);
   }
 
-  /** Opens the sockets again if the interfaces of this PC have changed. */
-  follow(interfaces: Interfaces): void {
-    const current = this.fixed ?? lanInterfaces(interfaces);
+  /** Reopens the sockets if this PC's interfaces have changed. */
+  updateInterfaces(interfaces: NetworkInterfaces): void {
+    const current = this.fixedInterfaces ?? lanInterfaces(interfaces);
     if (current.join() === this.interfaces.join()) return;
     this.interfaces = current;
     this.destroy();
-    this.refusals.clear();
+    this.sendErrors.clear();
     this.sockets = this.open();
-    this.changed();
+    this.changeListener();
   }
 
   destroy(): void {
@@ -113,25 +116,25 @@ export class LanSocket {
   private open(): Sockets {
     if (this.interfaces.length === 0) this.report('this PC has no IP address');
     const receivers = [
-      this.reporting(multicastDns(), ''),
-      ...this.interfaces.filter(isIPv6).map((name) => this.reporting(receiver6(name), `${name}: `)),
+      this.withErrorReporting(multicastDns(), ''),
+      ...this.interfaces.filter(isIPv6).map((name) => this.withErrorReporting(createIpv6Receiver(name), `${name}: `)),
     ];
     for (const { event, listener } of this.listeners)
       for (const receiver of receivers) receiver.on(event as string, listener);
-    // With `bind: false`, each sender has a port of its own, so it does not get a copy of every packet that arrives.
+    // With `bind: false`, each sender gets its own port and does not receive a copy of every incoming packet.
     const senders = this.interfaces.map((name) => {
-      const group = isIPv6(name) ? ({ type: 'udp6', ip: group6 } as const) : {};
-      return this.reporting(multicastDns({ ...group, interface: name, bind: false }), `${name}: `);
+      const group = isIPv6(name) ? ({ type: 'udp6', ip: ipv6MdnsGroup } as const) : {};
+      return this.withErrorReporting(multicastDns({ ...group, interface: name, bind: false }), `${name}: `);
     });
     return { receivers, senders };
   }
 
-  /** Reports only errors of the operating system, not malformed packets from the network. */
-  private reporting(socket: MulticastDNS, prefix: string): MulticastDNS {
+  /** Reports a socket's OS errors. Ignores malformed packets from the network. */
+  private withErrorReporting(socket: MulticastDNS, prefix: string): MulticastDNS {
     const report = (error: NodeJS.ErrnoException): void => {
-      // An interface with a new address is in the group already.
-      const isMember = error.syscall === 'addMembership' && error.code === 'EADDRINUSE';
-      if (error.syscall !== undefined && !isMember) this.report(prefix + error.message);
+      // Not a problem: an interface that only changed its address is already in the group.
+      const isAlreadyJoined = error.syscall === 'addMembership' && error.code === 'EADDRINUSE';
+      if (error.syscall !== undefined && !isAlreadyJoined) this.report(prefix + error.message);
     };
     return socket.on('error', report).on('warning', report);
   }
@@ -143,14 +146,14 @@ export class LanSocket {
   }
 }
 
-/** Receives on one interface. Over IPv6, the library does not join the multicast group by itself. */
-const receiver6 = (name: string): MulticastDNS =>
+/** Creates an IPv6 receiver for one interface. Over IPv6, the library does not join the multicast group by itself. */
+const createIpv6Receiver = (name: string): MulticastDNS =>
   multicastDns({
     type: 'udp6',
-    ip: group6,
+    ip: ipv6MdnsGroup,
     interface: name,
     bind: '::',
-    // Otherwise it would receive all IPv4 packets a second time.
+    // Without `ipv6Only`, this socket would receive all IPv4 packets a second time.
     socket: createSocket({ type: 'udp6', reuseAddr: true, ipv6Only: true }),
   });
 

@@ -4,21 +4,21 @@ import { type MulticastDNSComponents, mdns } from '@libp2p/mdns';
 import { isPrivate } from '@libp2p/utils';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { QueryPacket, ResponsePacket } from 'multicast-dns';
-import type { Records } from './seal.ts';
+import type { DnsRecords } from './seal.ts';
 
-/** How many addresses to announce. Each takes about 140 bytes, so eight fit into one packet. */
-const addressesTold = 16;
+/** Each address takes about 140 bytes, so eight fit into one packet. */
+const maxAnnouncedAddresses = 16;
 
 export interface PeerRecordsOptions {
   readonly serviceName: string;
   readonly logger: ComponentLogger;
-  /** Where this peer accepts connections, with its id. */
+  /** Returns this peer's listen addresses, including its peer id. */
   addresses(): readonly Multiaddr[];
 }
 
 /**
- * Uses libp2p's mDNS discovery to write the DNS records that announce this peer, and to read those of others. The
- * discovery itself is never started, because its socket would use only one interface and trust everybody.
+ * Uses libp2p's mDNS discovery to encode this peer's DNS records and to decode those of other peers. The discovery
+ * service is never started, because its socket would use only one interface and trust every announcement.
  */
 export class PeerRecords {
   private readonly options: PeerRecordsOptions;
@@ -27,41 +27,41 @@ export class PeerRecords {
   constructor(options: PeerRecordsOptions) {
     this.options = options;
     const components = { logger: options.logger, addressManager: { getAddresses: () => this.addresses() } };
-    // Every record repeats the name, which is 63 characters long by default.
+    // Use a short name: every record repeats it, and the default has 63 characters.
     const init = { serviceTag: options.serviceName, peerName: randomBytes(4).toString('hex') };
     this.discovery = mdns(init)(components as MulticastDNSComponents) as Discovery;
   }
 
-  /** Empty for a peer that accepts no connections. */
-  write(): Records {
+  /** Returns the records that announce this peer. The list is empty if the peer accepts no connections. */
+  write(): DnsRecords {
     const name = this.options.serviceName;
-    const records: Records = [];
+    const records: DnsRecords = [];
     this.discovery.mdns = { respond: (answers) => records.push(...answers) };
     this.discovery._onMdnsQuery({ questions: [{ name, type: 'PTR' }] });
-    // The library leaves out public addresses, but some offices and universities have no others.
-    for (const address of this.addresses().filter((one) => !isPrivate(one)))
+    // The library omits public addresses, but some office and university networks have only those.
+    for (const address of this.addresses().filter((candidate) => !isPrivate(candidate)))
       records.push({ name, type: 'TXT', ttl: 120, data: `dnsaddr=${address}` });
     return records;
   }
 
-  /** Null if the records announce no peer, or if this object has written them. */
-  read(answers: Records): PeerInfo | null {
-    const found: PeerInfo[] = [];
-    const onPeer = ({ detail }: CustomEvent<PeerInfo>): unknown => found.push(detail);
+  /** Parses another peer's records. Returns null if they announce no peer, or if this instance wrote them. */
+  read(answers: DnsRecords): PeerInfo | null {
+    const peers: PeerInfo[] = [];
+    const onPeer = ({ detail }: CustomEvent<PeerInfo>): unknown => peers.push(detail);
     this.discovery.addEventListener('peer', onPeer);
     this.discovery._onMdnsResponse({ answers, additionals: [] });
     this.discovery.removeEventListener('peer', onPeer);
-    return found[0] ?? null;
+    return peers[0] ?? null;
   }
 
   private addresses(): Multiaddr[] {
-    return this.options.addresses().slice(0, addressesTold);
+    return this.options.addresses().slice(0, maxAnnouncedAddresses);
   }
 }
 
 /** Members of the library's class that its exported type leaves out. */
 type Discovery = PeerDiscovery & {
-  mdns: { respond(answers: Records): void } | undefined;
+  mdns: { respond(answers: DnsRecords): void } | undefined;
   _onMdnsQuery(packet: Pick<QueryPacket, 'questions'>): void;
   _onMdnsResponse(packet: Pick<ResponsePacket, 'answers' | 'additionals'>): void;
 };

@@ -1,22 +1,22 @@
-import type { Standing } from '../../../protocol/mesh/member.ts';
+import type { MembershipStatus } from '../../../protocol/mesh/member.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import type { Visitor } from './door.ts';
+import type { IncomingJoinRequest } from './door.ts';
 
-/** Who may come in, besides having the key. */
+/** The membership checks and join handshake callbacks that the network layer needs. */
 export interface Admission {
-  /** By its id alone. */
-  standing(peer: PeerId): Standing;
-  /** Somebody without the key is at the door. Null closes the connection without an answer. */
-  onKnock(visitor: Visitor): Promise<Uint8Array | null>;
-  /** What this peer says at another one's door. */
+  /** Returns a peer's membership status, judged by its id alone. */
+  standing(peer: PeerId): MembershipStatus;
+  /** Handles an incoming join request and returns the answer. Null closes the connection without an answer. */
+  onJoinRequest(joinRequest: IncomingJoinRequest): Promise<Uint8Array | null>;
+  /** Builds the join request that this peer sends to `host`. */
   request(host: PeerId): Uint8Array;
-  /** The answer of a peer at whose door this one was. */
-  onAnswer(from: PeerId, answer: Uint8Array): void;
+  /** Handles the answer to this peer's join request. */
+  onJoinAnswer(from: PeerId, answer: Uint8Array): void;
 }
 
-export const openToAll: Admission = {
+export const admitAll: Admission = {
   standing: () => 'member',
-  onKnock: async () => null,
+  onJoinRequest: async () => null,
   request: () => new Uint8Array(0),
-  onAnswer: () => {},
+  onJoinAnswer: () => {},
 };

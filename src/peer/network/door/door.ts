@@ -7,71 +7,71 @@ import { lpStream } from '@libp2p/utils';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { Opens } from './keyring.ts';
-import { type Doorkeeper, knockWith, type ProtectedConnection, skipGreeting } from './protector.ts';
+import type { KeyScope } from './keyring.ts';
+import { type JoinHandler, type ProtectedConnection, protectForJoin, skipPreamble } from './protector.ts';
 
-/** Somebody at the door, who has shown whose private key it has. */
-export interface Visitor {
+/** A join request from a peer that has proven its identity. */
+export interface IncomingJoinRequest {
   readonly peer: PeerId;
   readonly key: Uint8Array;
-  readonly opens: Exclude<Opens, 'mesh'>;
+  readonly opens: Exclude<KeyScope, 'mesh'>;
   readonly request: Uint8Array;
 }
 
-/** Fits the list of members. */
-const largestAnswer = Limits.members * (Limits.member + 100) + 10_000;
-const answerMs = 8_000;
+/** Maximum size of a handshake message. Large enough for the full member list. */
+const maxMessageBytes = Limits.members * (Limits.member + 100) + 10_000;
+const joinTimeoutMs = 8_000;
 
 /**
- * The door is for two PCs that do not have the same key: one was invited, or the key changed while it was off. Either can
- * come, with the secret of an invitation or with a key that both know. Noise shows who they are. Then each says once what
- * the other may know, and nothing else.
+ * Creates the server side of the join handshake. The handshake connects two PCs that lack a common current key: one was
+ * invited, or the key changed while it was offline. Either PC can start it, with an invitation secret or with an
+ * earlier key that both know. Noise authenticates both sides. Then they exchange exactly one request and one answer.
  */
-export const doorkeeper =
-  (privateKey: PrivateKey, answer: (visitor: Visitor) => Promise<Uint8Array | null>): Doorkeeper =>
+export const createJoinHandler =
+  (privateKey: PrivateKey, onRequest: (joinRequest: IncomingJoinRequest) => Promise<Uint8Array | null>): JoinHandler =>
   async (connection, key, opens, options) => {
-    await skipGreeting(connection, options);
-    const { connection: inner, remotePeer } = await encrypter(privateKey).secureInbound(connection, {
+    await skipPreamble(connection, options);
+    const { connection: inner, remotePeer } = await createEncrypter(privateKey).secureInbound(connection, {
       ...withoutMuxer,
       ...options,
     });
-    const messages = lpStream(inner, { maxDataLength: largestAnswer });
+    const messages = lpStream(inner, { maxDataLength: maxMessageBytes });
     const request = (await messages.read(options)).subarray();
     const peer = remotePeer.toString() as PeerId;
-    const answered = await answer({ peer, key, opens, request });
-    if (answered === null) return;
-    await messages.write(answered, options);
+    const response = await onRequest({ peer, key, opens, request });
+    if (response === null) return;
+    await messages.write(response, options);
     // The other side closes the connection once it has read the answer.
-    await closed(connection, options);
+    await waitForClose(connection, options);
   };
 
 /**
- * Asks at another peer's door.
- * @throws if nobody answers there, or if it is not `expected`.
+ * Runs the client side of the join handshake.
+ * @throws if no peer answers at the address, or if the peer is not `expected`.
  */
-export async function knock(
+export async function sendJoinRequest(
   address: string,
-  { key, privateKey, request, expected }: Call,
+  { key, privateKey, request, expected }: JoinRequestOptions,
 ): Promise<{ readonly peer: PeerId; readonly answer: Uint8Array }> {
-  const signal = AbortSignal.timeout(answerMs);
+  const signal = AbortSignal.timeout(joinTimeoutMs);
   const transport = tcp()({ logger: defaultLogger() });
   const { promise, resolve, reject } = Promise.withResolvers<{ peer: PeerId; answer: Uint8Array }>();
-  const upgradeOutbound = async (connection: Parameters<typeof knockWith>[1]): Promise<never> => {
+  const upgradeOutbound = async (connection: Parameters<typeof protectForJoin>[1]): Promise<never> => {
     try {
-      const opened = await knockWith(key, connection, { signal });
-      const { connection: inner, remotePeer } = await encrypter(privateKey).secureOutbound(opened, {
+      const protectedConnection = await protectForJoin(key, connection, { signal });
+      const { connection: inner, remotePeer } = await createEncrypter(privateKey).secureOutbound(protectedConnection, {
         ...withoutMuxer,
         signal,
         ...(expected !== null && { remotePeer: peerIdFromString(expected) }),
       });
-      const messages = lpStream(inner, { maxDataLength: largestAnswer });
+      const messages = lpStream(inner, { maxDataLength: maxMessageBytes });
       await messages.write(request(remotePeer.toString() as PeerId), { signal });
       const answer = (await messages.read({ signal })).subarray();
       resolve({ peer: remotePeer.toString() as PeerId, answer });
     } catch (error) {
       reject(error);
     }
-    // The transport closes a connection that was not upgraded.
+    // Throw on purpose: the transport closes a connection that was not upgraded.
     throw new Error('it was only at the door');
   };
   const upgrader = { upgradeOutbound } as unknown as Parameters<typeof transport.dial>[1]['upgrader'];
@@ -79,19 +79,19 @@ export async function knock(
   return promise;
 }
 
-export interface Call {
+export interface JoinRequestOptions {
   readonly key: Uint8Array;
   readonly privateKey: PrivateKey;
-  /** Called once it is known who is there. */
+  /** Builds the request once the remote peer's identity is known. */
   readonly request: (host: PeerId) => Uint8Array;
-  /** Null if any member will do. */
+  /** The peer that must answer, or null to accept any peer that has the key. */
   readonly expected: PeerId | null;
 }
 
 const withoutMuxer: SecureConnectionOptions = { skipStreamMuxerNegotiation: true };
 
-/** The same as inside libp2p. Without its node, there is no muxer to offer. */
-const encrypter = (privateKey: PrivateKey) =>
+/** Creates a standalone Noise encrypter like libp2p's own. Without a node, it has no muxer to offer. */
+const createEncrypter = (privateKey: PrivateKey) =>
   noise()({
     privateKey,
     peerId: peerIdFromPrivateKey(privateKey),
@@ -99,7 +99,7 @@ const encrypter = (privateKey: PrivateKey) =>
     upgrader: { getStreamMuxers: () => new Map() },
   } as unknown as Parameters<ReturnType<typeof noise>>[0]);
 
-async function closed(connection: ProtectedConnection, options?: AbortOptions): Promise<void> {
+async function waitForClose(connection: ProtectedConnection, options?: AbortOptions): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   (connection as MessageStream).addEventListener('close', () => resolve());
   options?.signal?.addEventListener('abort', () => resolve());

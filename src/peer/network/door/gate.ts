@@ -1,21 +1,25 @@
 import type { ConnectionGater, PeerId as LibraryPeerId, MultiaddrConnection } from '@libp2p/interface';
-import type { Standing } from '../../../protocol/mesh/member.ts';
+import type { MembershipStatus } from '../../../protocol/mesh/member.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 
-/** A member shows the mesh key within four round trips, long before a peer has accepted 500 other connections. */
-export const mostPending = 500;
+/**
+ * Maximum number of unauthenticated connections. A member authenticates within four round trips, long before 500 newer
+ * connections can evict it.
+ */
+export const maxPendingConnections = 500;
 
 /**
  * Decides which connections stay open.
  *
- * Incoming connections that have not shown the mesh key yet are all accepted, and if there are too many, the oldest is
- * closed. So strangers can neither lock out members nor use up memory. Then the Noise handshake shows who it is.
+ * Accepts every incoming connection before it has proven the mesh key, and closes the oldest if too many are pending.
+ * So strangers can neither lock out members nor exhaust memory. The Noise handshake then identifies the peer, and
+ * removed peers are denied.
  */
-export class Gate implements ConnectionGater {
+export class MeshConnectionGater implements ConnectionGater {
   readonly #pending = new Set<MultiaddrConnection>();
-  readonly #standing: (peer: PeerId) => Standing;
+  readonly #standing: (peer: PeerId) => MembershipStatus;
 
-  constructor(standing: (peer: PeerId) => Standing) {
+  constructor(standing: (peer: PeerId) => MembershipStatus) {
     this.#standing = standing;
   }
 
@@ -23,17 +27,19 @@ export class Gate implements ConnectionGater {
     this.#pending.add(connection);
     connection.addEventListener('close', () => this.#pending.delete(connection));
     const [oldest] = this.#pending;
-    if (this.#pending.size > mostPending) oldest?.abort(new Error("it does not have this mesh's key"));
+    if (this.#pending.size > maxPendingConnections) oldest?.abort(new Error("it does not have this mesh's key"));
     return false;
   }
 
-  /** The Noise handshake is complete, which requires the mesh key. */
+  /** Called after the Noise handshake, which requires the mesh key. */
   denyInboundEncryptedConnection(peer: LibraryPeerId, connection: MultiaddrConnection): boolean {
     this.#pending.delete(connection);
     return this.#standing(peer.toString() as PeerId) === 'removed';
   }
 
-  /** A client of a member, which this peer does not know by its id, accepts no connections. */
+  /**
+   * Outbound connections go only to members. A member's client has an unlisted id, but it never accepts connections.
+   */
   denyOutboundEncryptedConnection(peer: LibraryPeerId): boolean {
     return this.#standing(peer.toString() as PeerId) !== 'member';
   }

@@ -3,11 +3,11 @@ import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
 import { multiaddr } from '@multiformats/multiaddr';
 import { z } from 'zod';
 import { bytesSchema } from '../../../protocol/record.ts';
-import { fromBytes } from '../../../protocol/values/cbor.ts';
+import { decodeCbor } from '../../../protocol/values/cbor.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import { codeOf, maxAddresses, mistyped } from '../../home/join-code.ts';
+import { encodeJoinCode, maxAddresses, mistypedCodeError } from '../../home/join-code.ts';
 
-/** One PC can join with it, once. It asks this peer for the key. */
+/** A single-use invitation. The invited PC presents the secret to the inviter and receives the mesh key. */
 export interface Invitation {
   readonly secret: Uint8Array;
   readonly inviter: PeerId;
@@ -16,19 +16,22 @@ export interface Invitation {
 
 const payloadSchema = z.tuple([bytesSchema, bytesSchema, z.array(bytesSchema).max(maxAddresses)]);
 
-/** A join code with the secret, the public key of the inviter, and its addresses, each in its shortest form. */
-export function invitationCode({ secret, inviter, addresses }: Invitation): string {
-  const short = addresses.map((address) => multiaddr(address.replace(/\/p2p\/[^/]+$/, '')).bytes);
-  return codeOf('im2', [secret, peerIdFromString(inviter).publicKey?.raw, short.slice(0, maxAddresses)]);
+/** Encodes an invitation as a join code: the secret, the inviter's public key, and its addresses in binary form. */
+export function encodeInvitation({ secret, inviter, addresses }: Invitation): string {
+  const addressBytes = addresses.map((address) => multiaddr(address.replace(/\/p2p\/[^/]+$/, '')).bytes);
+  return encodeJoinCode('im2', [secret, peerIdFromString(inviter).publicKey?.raw, addressBytes.slice(0, maxAddresses)]);
 }
 
-/** @throws HomeError `bad-join-code`. */
-export function invitationIn(payload: Uint8Array): Invitation {
+/**
+ * Parses the payload of an `im2` join code.
+ * @throws HomeError `bad-join-code`.
+ */
+export function parseInvitation(payload: Uint8Array): Invitation {
   try {
-    const [secret, own, addresses] = payloadSchema.parse(fromBytes(payload));
-    const inviter = peerIdFromPublicKey(publicKeyFromRaw(own)).toString() as PeerId;
+    const [secret, publicKey, addresses] = payloadSchema.parse(decodeCbor(payload));
+    const inviter = peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString() as PeerId;
     return { secret, inviter, addresses: addresses.map((bytes) => multiaddr(bytes).toString()) };
   } catch {
-    throw mistyped();
+    throw mistypedCodeError();
   }
 }

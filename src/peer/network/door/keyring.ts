@@ -1,18 +1,21 @@
 import type { PeerId } from '../../../protocol/values/ids.ts';
 
-/** What a key opens: the mesh, or only the door (see `door.ts`). */
-export type Opens = 'mesh' | 'invitation' | 'known-key';
+/**
+ * What a key grants: `mesh` gives full access, and the other two allow only the join handshake (see
+ * `join-handshake.ts`).
+ */
+export type KeyScope = 'mesh' | 'invitation' | 'known-key';
 
-const formerShown = 3;
+const maxFormerKeysTried = 3;
 
-/** The keys with which another PC may begin a connection to this one. */
+/** The keys that this peer accepts on incoming connections. */
 export class Keyring {
   #current: Uint8Array;
   #former: readonly Uint8Array[];
-  /** By secret: until when each invitation holds, and who has used it. */
+  /** Open invitations by secret, with the expiry time and the peer that has claimed each. */
   readonly #invitations = new Map<Uint8Array, { readonly until: number; readonly by: PeerId | null }>();
 
-  /** `former`: earlier keys of the mesh, newest first. */
+  /** `former` lists the mesh's earlier keys, newest first. */
   constructor(current: Uint8Array, former: readonly Uint8Array[] = []) {
     this.#current = current;
     this.#former = former;
@@ -22,13 +25,13 @@ export class Keyring {
     return this.#current;
   }
 
-  /** The keys to show at another peer's door, which may know only an old one, or only the first. */
-  get known(): readonly Uint8Array[] {
-    return [...new Set([this.#current, ...this.#former.slice(0, formerShown), ...this.#former.slice(-1)])];
+  /** The keys to try in a join handshake. The other peer may know only an older key, or only the original key. */
+  get handshakeKeys(): readonly Uint8Array[] {
+    return [...new Set([this.#current, ...this.#former.slice(0, maxFormerKeysTried), ...this.#former.slice(-1)])];
   }
 
-  /** Open connections stay. Returns false if this is the current key. */
-  change(key: Uint8Array): boolean {
+  /** Rotates to a new key. Open connections are unaffected. Returns false if the key is already current. */
+  rotate(key: Uint8Array): boolean {
     if (Buffer.from(key).equals(this.#current)) return false;
     this.#former = [this.#current, ...this.#former];
     this.#current = key;
@@ -37,20 +40,23 @@ export class Keyring {
     return true;
   }
 
-  invite(secret: Uint8Array, forMs: number): void {
-    this.#invitations.set(secret, { until: Date.now() + forMs, by: null });
+  invite(secret: Uint8Array, durationMs: number): void {
+    this.#invitations.set(secret, { until: Date.now() + durationMs, by: null });
   }
 
-  /** Whether the invitation is for this peer. The first one that comes gets it, and may ask again. */
-  use(secret: Uint8Array, peer: PeerId): boolean {
+  /**
+   * Claims an invitation for a peer, and returns whether that peer may use it. The first peer to claim it owns it and
+   * may retry until it expires.
+   */
+  claimInvitation(secret: Uint8Array, peer: PeerId): boolean {
     const { until, by } = this.#invitations.get(secret) ?? { until: 0, by: null };
     if (Date.now() >= until) this.#invitations.delete(secret);
     else if (by === null) this.#invitations.set(secret, { until, by: peer });
     return Date.now() < until && (by === null || by === peer);
   }
 
-  /** The first one is by far the most frequent. */
-  *keys(): Generator<readonly [key: Uint8Array, opens: Opens]> {
+  /** Yields every accepted key with its scope. The current mesh key comes first, because it matches most often. */
+  *keys(): Generator<readonly [key: Uint8Array, opens: KeyScope]> {
     yield [this.#current, 'mesh'];
     for (const secret of this.#invitations.keys()) yield [secret, 'invitation'];
     for (const key of [this.#current, ...this.#former]) yield [key, 'known-key'];

@@ -1,33 +1,33 @@
 import { z } from 'zod';
 import { meshKeySchema, signedMemberSchema } from '../../../protocol/mesh/member.ts';
 import { bytesSchema } from '../../../protocol/record.ts';
-import { fromBytes, toBytes } from '../../../protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../../protocol/values/cbor.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { nameSchema } from '../../../protocol/values/schemas.ts';
 
 /**
- * What the other one may know: see `Members.forPeer`. `key` is null for a PC that does not belong to the mesh. If it was
- * removed, `members` says by whom.
+ * The membership data that the other peer may see: see `Members.payloadFor`. `key` is null for a PC that is not a member.
+ * If that PC was removed, `members` holds the removal entry.
  */
-const rollShape = {
+const memberListShape = {
   members: z.array(signedMemberSchema).max(Limits.members),
   key: meshKeySchema.nullable(),
 };
 
-/** What a PC says at the door of another one: see `door.ts`. */
-const requestSchema = z.object({ name: nameSchema, ...rollShape });
-type Request = z.infer<typeof requestSchema>;
+/** The request of the join handshake: see `join-handshake.ts`. */
+const requestSchema = z.object({ name: nameSchema, ...memberListShape });
+type JoinRequestMessage = z.infer<typeof requestSchema>;
 
-/** `mesh`: what else a new member needs. */
+/** The answer of the join handshake. `mesh` holds the extra data that a new member needs. */
 const answerSchema = z.object({
-  ...rollShape,
+  ...memberListShape,
   mesh: z.object({ name: nameSchema, firstKey: bytesSchema }).optional(),
 });
-export type DoorResponse = z.infer<typeof answerSchema>;
+export type JoinAnswerMessage = z.infer<typeof answerSchema>;
 
-export const requestBytes = (request: Request): Uint8Array => toBytes(request);
-export const parseRequest = (bytes: Uint8Array): Request | null =>
-  requestSchema.safeParse(fromBytes(bytes)).data ?? null;
-export const answerBytes = (answer: DoorResponse): Uint8Array => toBytes(answer);
-export const parseAnswer = (bytes: Uint8Array): DoorResponse | null =>
-  answerSchema.safeParse(fromBytes(bytes)).data ?? null;
+export const encodeJoinRequest = (request: JoinRequestMessage): Uint8Array => encodeCbor(request);
+export const parseJoinRequest = (bytes: Uint8Array): JoinRequestMessage | null =>
+  requestSchema.safeParse(decodeCbor(bytes)).data ?? null;
+export const encodeJoinAnswer = (answer: JoinAnswerMessage): Uint8Array => encodeCbor(answer);
+export const parseJoinAnswer = (bytes: Uint8Array): JoinAnswerMessage | null =>
+  answerSchema.safeParse(decodeCbor(bytes)).data ?? null;

@@ -1,74 +1,84 @@
 import { type Cipher, createCipheriv, createHmac, createSecretKey, randomBytes } from 'node:crypto';
 import type { AbortOptions, ConnectionProtector, MultiaddrConnection, StreamMessageEvent } from '@libp2p/interface';
 import { AbstractMultiaddrConnection, byteStream, type SendResult } from '@libp2p/utils';
-import type { Keyring, Opens } from './keyring.ts';
+import type { Keyring, KeyScope } from './keyring.ts';
 
 const nonceBytes = 32;
-/** Each key is used for one stream only, so all streams can start with the same counter. */
+/** A zero IV is safe, because each derived key encrypts only one stream. */
 const iv = Buffer.alloc(16);
 
-/** With these words, the one that dials begins: those of libp2p, or of somebody at the door. Both have 20 bytes. */
-const greetings = {
+/**
+ * The first bytes that the dialling side sends: libp2p's multistream header, or the header of a join request. Both are
+ * 20 bytes long.
+ */
+const preambles = {
   mesh: Buffer.from('\x13/multistream/1.0.0\n'),
   door: Buffer.from('/issue-mesh/knock/1\n'),
 } as const;
 
-/** Serves a connection that opens only the door. Resolves when it is over. */
-export type Doorkeeper = (
+/** Serves a connection that is limited to the join handshake. Resolves when the handshake is over. */
+export type JoinHandler = (
   connection: ProtectedConnection,
   key: Uint8Array,
-  opens: Exclude<Opens, 'mesh'>,
+  opens: Exclude<KeyScope, 'mesh'>,
   options?: AbortOptions,
 ) => Promise<void>;
 
 /**
- * Encrypts everything on a connection, so that only a peer with the mesh key can complete the Noise handshake inside.
- * Both sides send a nonce. Then each side uses AES-256-CTR with a key derived from the mesh key and both nonces, so
- * data recorded from one connection is useless on another.
+ * Encrypts the whole connection, so that only a peer with the mesh key can complete the Noise handshake inside. Both
+ * sides send a nonce. Each side then uses AES-256-CTR with a key derived from the mesh key and both nonces, so traffic
+ * recorded on one connection cannot be replayed on another.
  *
- * The side that is dialled knows several keys. The one with which the other's first words make sense is the right one.
+ * The listening side accepts several keys. It selects the key that decrypts the first bytes to a known preamble.
  *
  * `docs/decisions.md` explains why this is not `@libp2p/pnet`.
  */
-export const meshKeyProtector = (keyring: Keyring, serveDoor?: Doorkeeper): ConnectionProtector => ({
+export const meshKeyProtector = (keyring: Keyring, serveJoin?: JoinHandler): ConnectionProtector => ({
   async protect(connection, options) {
-    const isDialled = (connection as MultiaddrConnection).direction === 'inbound';
-    if (!isDialled) return protect(connection as MultiaddrConnection, keyring.current, options);
-    const { bytes, ours, theirs } = await exchange(connection as MultiaddrConnection, options);
-    const words = (await bytes.read({ ...options, bytes: greetings.mesh.length })).subarray();
-    const known = recognise(keyring, (key) => cipher(key, theirs, ours).update(words));
-    if (known === null) throw new Error("it does not have this mesh's key");
-    const [key, opens] = known;
-    const whole = bytes.unwrap();
-    whole.unshift(words);
-    const opened = new ProtectedConnection(whole, cipher(key, ours, theirs), cipher(key, theirs, ours));
-    if (opens === 'mesh') return opened;
-    await serveDoor?.(opened, key, opens, options);
+    const isInbound = (connection as MultiaddrConnection).direction === 'inbound';
+    if (!isInbound) return protect(connection as MultiaddrConnection, keyring.current, options);
+    const { bytes, ours, theirs } = await exchangeNonces(connection as MultiaddrConnection, options);
+    const preamble = (await bytes.read({ ...options, bytes: preambles.mesh.length })).subarray();
+    const match = findMatchingKey(keyring, (key) => createCipher(key, theirs, ours).update(preamble));
+    if (match === null) throw new Error("it does not have this mesh's key");
+    const [key, opens] = match;
+    const rawConnection = bytes.unwrap();
+    rawConnection.unshift(preamble);
+    const encrypted = new ProtectedConnection(
+      rawConnection,
+      createCipher(key, ours, theirs),
+      createCipher(key, theirs, ours),
+    );
+    if (opens === 'mesh') return encrypted;
+    await serveJoin?.(encrypted, key, opens, options);
     throw new Error('it was only at the door');
   },
 });
 
-/** Dials with this key, and begins with the words of somebody at the door. */
-export async function knockWith(
+/** Encrypts an outgoing connection with `key` and sends the join request preamble. */
+export async function protectForJoin(
   key: Uint8Array,
   connection: MultiaddrConnection,
   options: AbortOptions,
 ): Promise<ProtectedConnection> {
-  const opened = await protect(connection, key, options);
-  opened.send(greetings.door);
-  return opened;
+  const encrypted = await protect(connection, key, options);
+  encrypted.send(preambles.door);
+  return encrypted;
 }
 
-/** Takes the greeting off a connection that was accepted at the door. */
-export const skipGreeting = async (connection: ProtectedConnection, options?: AbortOptions): Promise<void> => {
+/** Consumes the preamble of an incoming join handshake. */
+export const skipPreamble = async (connection: ProtectedConnection, options?: AbortOptions): Promise<void> => {
   const bytes = byteStream(connection);
-  await bytes.read({ ...options, bytes: greetings.door.length });
+  await bytes.read({ ...options, bytes: preambles.door.length });
   bytes.unwrap();
 };
 
-function recognise(keyring: Keyring, read: (key: Uint8Array) => Buffer): readonly [Uint8Array, Opens] | null {
+function findMatchingKey(
+  keyring: Keyring,
+  decryptPreamble: (key: Uint8Array) => Buffer,
+): readonly [Uint8Array, KeyScope] | null {
   for (const [key, opens] of keyring.keys()) {
-    if (read(key).equals(opens === 'mesh' ? greetings.mesh : greetings.door)) return [key, opens];
+    if (decryptPreamble(key).equals(opens === 'mesh' ? preambles.mesh : preambles.door)) return [key, opens];
   }
   return null;
 }
@@ -78,22 +88,23 @@ async function protect(
   key: Uint8Array,
   options?: AbortOptions,
 ): Promise<ProtectedConnection> {
-  const { bytes, ours, theirs } = await exchange(connection, options);
-  return new ProtectedConnection(bytes.unwrap(), cipher(key, ours, theirs), cipher(key, theirs, ours));
+  const { bytes, ours, theirs } = await exchangeNonces(connection, options);
+  return new ProtectedConnection(bytes.unwrap(), createCipher(key, ours, theirs), createCipher(key, theirs, ours));
 }
 
-async function exchange(connection: MultiaddrConnection, options?: AbortOptions) {
+async function exchangeNonces(connection: MultiaddrConnection, options?: AbortOptions) {
   const bytes = byteStream(connection);
   const ours = randomBytes(nonceBytes);
-  const [read] = await Promise.all([bytes.read({ ...options, bytes: nonceBytes }), bytes.write(ours, options)]);
-  const theirs = read.subarray();
-  // Otherwise both directions would have the same key, and this peer's own data could be sent back to it.
+  const [received] = await Promise.all([bytes.read({ ...options, bytes: nonceBytes }), bytes.write(ours, options)]);
+  const theirs = received.subarray();
+  // Prevent reflection: with equal nonces, both directions would share a key, and this peer's own data could be sent
+  // back to it.
   if (ours.equals(theirs)) throw new Error('it sent our own nonce back');
   return { bytes, ours, theirs };
 }
 
 /** In counter mode, encrypting and decrypting are the same operation. */
-function cipher(secret: Uint8Array, sender: Uint8Array, receiver: Uint8Array): Cipher {
+function createCipher(secret: Uint8Array, sender: Uint8Array, receiver: Uint8Array): Cipher {
   const key = createHmac('sha256', createSecretKey(secret)).update(sender).update(receiver).digest();
   return createCipheriv('aes-256-ctr', createSecretKey(key), iv);
 }
@@ -142,8 +153,8 @@ export class ProtectedConnection extends AbstractMultiaddrConnection {
 }
 
 /**
- * After each message, Noise looks for another one and throws an error, which it catches itself. To trace that error takes
- * longer than to decrypt the message. Real errors keep the place where they were thrown.
+ * Runs an action with one-frame stack traces. After each message, Noise throws and catches an error internally, and
+ * capturing its trace costs more than the decryption. Real errors still show where they were thrown.
  */
 function withShortTraces(action: () => void): void {
   const { stackTraceLimit } = Error;

@@ -1,10 +1,10 @@
 import type { Stream } from '@libp2p/interface';
 
 /**
- * Resolves when the stream has space again. Rejects if it was closed. The stream's own onDrain() always returns its first
- * promise, so it would not wait after the first time.
+ * Resolves when the stream can accept more data. Rejects if the stream closes. The stream's own `onDrain()` is
+ * unusable: it always returns its first promise, so it waits only once.
  */
-export function drained(stream: Stream): Promise<void> {
+export function waitForDrain(stream: Stream): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const onDrain = (): void => resolve();
   const onClose = (): void => reject(new Error('the stream was closed'));

@@ -1,7 +1,7 @@
-/** The approximate size of one write. The rest stays in this queue, where it counts towards the limit. */
+/** The approximate size of one write. Remaining frames stay in the queue and count towards its limit. */
 const batchBytes = 64 * 1024;
 
-/** The queue of frames to one neighbour: limited, in order, and taken in batches. */
+/** A bounded FIFO queue of the frames to one neighbour, dequeued in batches. */
 export class FrameQueue {
   private readonly limitBytes: number;
   private frames: Uint8Array[] = [];
@@ -11,7 +11,7 @@ export class FrameQueue {
     this.limitBytes = limitBytes;
   }
 
-  /** Returns false if the neighbour is so far behind that the queue is full. */
+  /** Returns false if the queue is full. */
   push(frame: Uint8Array): boolean {
     if (this.queuedBytes + frame.length > this.limitBytes) return false;
     this.frames.push(frame);
@@ -19,7 +19,7 @@ export class FrameQueue {
     return true;
   }
 
-  /** Empty if nothing waits. */
+  /** Dequeues frames up to `batchBytes`, but at least one frame unless the queue is empty. */
   takeBatch(): readonly Uint8Array[] {
     let count = 0;
     let sizeBytes = 0;

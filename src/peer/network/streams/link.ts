@@ -3,18 +3,18 @@ import { encode } from 'it-length-prefixed';
 import { messageOf } from '../../../base/exit.ts';
 import { spawn } from '../../../base/supervisor.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { drained } from './drained.ts';
+import { waitForDrain } from './drained.ts';
 import { FrameQueue } from './frame-queue.ts';
 import { FrameReader } from './frame-reader.ts';
 
-/** A neighbour that is this far behind is disconnected. After it reconnects, sync brings it up to date. */
+/** A neighbour with this much queued data is disconnected. After it reconnects, sync brings it up to date. */
 const queueLimitBytes = 16 * 1024 * 1024;
-const empty = new Uint8Array(0);
+const keepAliveFrame = new Uint8Array(0);
 /**
- * The answer that accepts a hello. It is larger than the largest packet of any local network. So if large packets get
- * lost, the link never comes up, instead of failing with the first task.
+ * The frame that accepts a hello. It is deliberately larger than the MTU of any local network. If large packets are
+ * lost, the link then never comes up, instead of failing at the first task.
  */
-const accepted = new Uint8Array(10_000);
+const acceptFrame = new Uint8Array(10_000);
 
 export type LinkEnd =
   | { readonly type: 'refused'; readonly by: 'us' | 'them'; readonly reason: string }
@@ -24,22 +24,22 @@ export interface LinkOwner {
   hello(): Uint8Array;
   acceptHello(hello: Uint8Array): string | null;
   onUp(): void;
-  /** A promise holds back the neighbour's next frame. */
+  /** Return a promise to pause reading until it resolves. */
   onFrame(frame: Uint8Array): Promise<void> | undefined;
-  /** Called exactly once, as the last call. */
+  /** Called exactly once. No other callback follows. */
   onEnd(end: LinkEnd): void;
 }
 
 type Phase = 'greeting' | 'judged' | 'up' | 'ended';
 
 /**
- * The permanent stream to a neighbour, which works the same on both sides:
+ * The long-lived stream to a neighbour. The protocol is symmetric:
  *
  *   hello ─→ verdict on the other's hello ─→ frames
  *
- * Each part is preceded by its length. The verdict is a frame of zeros (accepted) or a reason. Later, an empty frame
- * only shows that its sender is alive. The link is up once both verdicts are positive, so no side uses a link that the
- * other has refused.
+ * Every message is length-prefixed. The verdict is a frame of zeros (accepted) or a reason. After the verdict, an empty
+ * frame is a keep-alive. The link is up once both sides have accepted, so neither side uses a link that the other has
+ * refused.
  */
 export class Link {
   private readonly stream: Stream;
@@ -47,28 +47,28 @@ export class Link {
   private readonly queue = new FrameQueue(queueLimitBytes);
   private readonly incoming = new FrameReader();
   private readonly flushed = Promise.withResolvers<void>();
-  /** Waits for a hello that is accepted before it says anything. */
-  private readonly listensFirst: boolean;
+  /** If set, this side sends nothing until it has received and accepted the remote hello. */
+  private readonly waitsForHello: boolean;
   private phase: Phase = 'greeting';
-  private hasHeard = false;
-  private isHeldBack = false;
+  private hasReceivedData = false;
+  private isPaused = false;
   private isWriting = false;
-  /** Ends the link, once everything that has arrived was handled. */
-  private last: (() => void) | null = null;
-  private lastSent: number = performance.now();
+  /** Ends the link. Runs once all received frames are handled. */
+  private onReadComplete: (() => void) | null = null;
+  private lastSentAt: number = performance.now();
 
-  constructor(stream: Stream, owner: LinkOwner, listensFirst = false) {
+  constructor(stream: Stream, owner: LinkOwner, waitsForHello = false) {
     this.stream = stream;
     this.owner = owner;
-    this.listensFirst = listensFirst;
+    this.waitsForHello = waitsForHello;
   }
 
   /**
-   * Sends the hello and starts to read. Not done in the constructor, so that the owner has a reference to the link
-   * before the first event.
+   * Sends the hello and starts reading. Separate from the constructor, so that the owner holds the link before the
+   * first event.
    */
   start(): void {
-    if (!this.listensFirst) this.queue.push(this.owner.hello());
+    if (!this.waitsForHello) this.queue.push(this.owner.hello());
     spawn('writing to a peer', () => this.write());
     this.listen();
   }
@@ -77,23 +77,26 @@ export class Link {
     return this.phase === 'up';
   }
 
-  /** Whether anything has arrived since the last call, even a part of a frame. Or this side did not listen. */
-  takeSign(): boolean {
-    const hasHeard = this.hasHeard || this.isHeldBack;
-    this.hasHeard = false;
-    return hasHeard;
+  /**
+   * Returns whether any bytes have arrived since the last call, and resets that flag. Also returns true while reading
+   * is paused.
+   */
+  consumeActivity(): boolean {
+    const wasActive = this.hasReceivedData || this.isPaused;
+    this.hasReceivedData = false;
+    return wasActive;
   }
 
-  /** Only for a link that is up. */
+  /** Queues a frame. The link must be up. */
   send(frame: Uint8Array): void {
-    this.lastSent = performance.now();
+    this.lastSentAt = performance.now();
     if (this.queue.push(frame)) spawn('writing to a peer', () => this.write());
     else this.abort('it reads too slowly: the queue is full');
   }
 
-  /** Shows the neighbour that this side is alive, if nothing was sent for `idleMs`. */
+  /** Sends a keep-alive frame if nothing was sent for `idleMs`. */
   keepAlive(idleMs: number): void {
-    if (this.isUp() && performance.now() - this.lastSent >= idleMs) this.send(empty);
+    if (this.isUp() && performance.now() - this.lastSentAt >= idleMs) this.send(keepAliveFrame);
   }
 
   /** Ends the link at once. Queued frames are lost. */
@@ -102,22 +105,24 @@ export class Link {
     this.stream.abort(new Error(reason));
   }
 
-  /** Ends the link. Resolves once all queued frames were sent or have failed. The caller limits the time. */
+  /**
+   * Ends the link gracefully. Resolves once all queued frames are sent or have failed. The caller must apply a timeout.
+   */
   async close(): Promise<void> {
     this.end({ type: 'lost', reason: 'closed here' });
     await this.flushed.promise;
   }
 
-  /** Sends what waits. Then closes the stream, if the link has ended. */
+  /** Sends the queued frames. Then closes the stream if the link has ended. */
   private async write(): Promise<void> {
     if (this.isWriting) return;
     this.isWriting = true;
-    // What is sent in the same moment shares a packet.
+    // Yield once, so that frames queued in the same tick share a packet.
     await Promise.resolve();
     try {
       for (let batch = this.queue.takeBatch(); batch.length > 0; batch = this.queue.takeBatch()) {
-        this.stream.send(joined(batch));
-        if (this.stream.writableNeedsDrain) await drained(this.stream);
+        this.stream.send(encodeBatch(batch));
+        if (this.stream.writableNeedsDrain) await waitForDrain(this.stream);
       }
       if (this.phase !== 'ended') return;
       await this.stream.close();
@@ -129,47 +134,52 @@ export class Link {
     this.flushed.resolve();
   }
 
-  /** Each frame is handled at once. The stream's iterator would add several promises, which cost more than decrypting it. */
+  /**
+   * Reads through events. The stream's async iterator would add several promises per frame, which cost more than the
+   * decryption.
+   */
   private listen(): void {
     this.stream.addEventListener('message', ({ data }) => {
-      this.hasHeard = true;
+      this.hasReceivedData = true;
       this.incoming.add(data.subarray());
       this.read();
     });
     const onClosed = (): void => this.end({ type: 'lost', reason: 'closed by the neighbour' });
-    this.stream.addEventListener('remoteCloseWrite', () => this.readLast(onClosed));
+    this.stream.addEventListener('remoteCloseWrite', () => this.finishReading(onClosed));
     this.stream.addEventListener('close', ({ error }) =>
-      this.readLast(error === undefined ? onClosed : () => this.abort(error.message)),
+      this.finishReading(error === undefined ? onClosed : () => this.abort(error.message)),
     );
-    // No event follows if the neighbour was faster.
+    // No event fires if the neighbour has already closed the stream.
     if (this.stream.readStatus === 'closed') onClosed();
   }
 
-  private readLast(then: () => void): void {
-    this.last ??= then;
+  private finishReading(callback: () => void): void {
+    this.onReadComplete ??= callback;
     this.read();
   }
 
   private read(): void {
     try {
-      while (!this.isHeldBack) {
+      while (!this.isPaused) {
         const frame = this.incoming.next();
-        if (frame === null) return this.last?.();
+        if (frame === null) return this.onReadComplete?.();
         const handled = this.receive(frame);
-        if (handled !== undefined) this.holdBack(handled).catch((error) => this.abort(messageOf(error)));
+        if (handled !== undefined) this.pauseUntil(handled).catch((error) => this.abort(messageOf(error)));
       }
     } catch (error) {
       this.abort(messageOf(error));
     }
   }
 
-  /** The stream takes no more than its window meanwhile. The rest stays with the neighbour. */
-  private async holdBack(until: Promise<void>): Promise<void> {
-    this.isHeldBack = true;
-    // The neighbour may close it at any time.
+  /**
+   * Pauses reading until the promise resolves. The stream buffers at most its window, and the neighbour holds the rest.
+   */
+  private async pauseUntil(until: Promise<void>): Promise<void> {
+    this.isPaused = true;
+    // The neighbour may already have closed the stream.
     if (this.stream.readStatus === 'readable') this.stream.pause();
     await until;
-    this.isHeldBack = false;
+    this.isPaused = false;
     if (this.stream.readStatus === 'paused') this.stream.resume();
     this.read();
   }
@@ -177,10 +187,10 @@ export class Link {
   private receive(frame: Uint8Array): Promise<void> | undefined {
     switch (this.phase) {
       case 'greeting':
-        this.judge(frame);
+        this.handleHello(frame);
         return;
       case 'judged':
-        this.hearVerdict(frame);
+        this.handleVerdict(frame);
         return;
       case 'up':
         return frame.length > 0 ? this.owner.onFrame(frame) : undefined;
@@ -189,20 +199,20 @@ export class Link {
     }
   }
 
-  /** greeting → judged if the neighbour's hello is accepted, otherwise ended. */
-  private judge(hello: Uint8Array): void {
+  /** Checks the neighbour's hello and sends the verdict: greeting → judged if accepted, otherwise ended. */
+  private handleHello(hello: Uint8Array): void {
     const reason = this.owner.acceptHello(hello);
-    if (this.phase !== 'greeting' || (this.listensFirst && reason !== null)) return;
-    if (this.listensFirst) this.queue.push(this.owner.hello());
-    this.queue.push(reason === null ? accepted : new TextEncoder().encode(reason));
+    if (this.phase !== 'greeting' || (this.waitsForHello && reason !== null)) return;
+    if (this.waitsForHello) this.queue.push(this.owner.hello());
+    this.queue.push(reason === null ? acceptFrame : new TextEncoder().encode(reason));
     if (reason !== null) return this.end({ type: 'refused', by: 'us', reason });
     this.phase = 'judged';
     spawn('writing to a peer', () => this.write());
   }
 
-  /** judged → up if the neighbour accepts too, otherwise ended. */
-  private hearVerdict(verdict: Uint8Array): void {
-    if (verdict[0] !== accepted[0]) {
+  /** Handles the neighbour's verdict: judged → up if accepted, otherwise ended. */
+  private handleVerdict(verdict: Uint8Array): void {
+    if (verdict[0] !== acceptFrame[0]) {
       const reason = new TextDecoder().decode(verdict.subarray(0, Limits.line));
       this.end({ type: 'refused', by: 'them', reason });
       return;
@@ -219,8 +229,8 @@ export class Link {
   }
 }
 
-/** One write for a batch, because each costs an encryption and a packet, whatever its size. */
-function joined(batch: readonly Uint8Array[]): ReturnType<typeof encode.single> {
+/** Concatenates a batch into one write. Each write costs an encryption and a packet, whatever its size. */
+function encodeBatch(batch: readonly Uint8Array[]): ReturnType<typeof encode.single> {
   const [first, ...others] = batch.map((frame) => encode.single(frame, { maxDataLength: Limits.frame }));
   if (first === undefined) throw new Error('bug: an empty batch');
   first.append(...others);

@@ -1,8 +1,8 @@
 import type { StreamMuxerFactory } from '@libp2p/interface';
 import { yamux } from '@libp2p/yamux';
 
-/** A frame of the yamux specification. With flags, it also opens or closes a stream. */
-interface Header {
+/** A yamux frame header. Its flags can also open or close a stream. */
+interface YamuxHeader {
   readonly type: number;
   readonly flag: number;
   readonly streamID: number;
@@ -10,45 +10,48 @@ interface Header {
 }
 
 interface FrameSender {
-  sendFrame(header: Header, data?: unknown): boolean;
+  sendFrame(header: YamuxHeader, data?: unknown): boolean;
 }
 
-const windowUpdate = 1;
-/** The sender has a window of 256 KiB or more, so it never has to wait for these bytes. */
-const heldBytes = 64 * 1024;
+const windowUpdateType = 1;
+/**
+ * Window updates are deferred until they reach this size. The sender's window is at least 256 KiB, so the delay never
+ * blocks it.
+ */
+const minWindowUpdateBytes = 64 * 1024;
 
 /**
- * The window is the amount of data that a paused stream still accepts. It must be below 4 MiB, at which libp2p closes
- * the stream.
+ * Creates the yamux muxer. The window size limits how much data a paused stream still accepts. It must stay below 4
+ * MiB, the size at which libp2p closes the stream.
  */
-export function muxer(): () => StreamMuxerFactory {
+export function createMuxer(): () => StreamMuxerFactory {
   const create = yamux({ streamOptions: { maxStreamWindowSize: 1024 * 1024 } });
   return () => {
     const factory = create();
     const createStreamMuxer = factory.createStreamMuxer.bind(factory);
     factory.createStreamMuxer = (connection) => {
-      const made = createStreamMuxer(connection);
-      holdUpdates(made as unknown as FrameSender);
-      return made;
+      const streamMuxer = createStreamMuxer(connection);
+      coalesceWindowUpdates(streamMuxer as unknown as FrameSender);
+      return streamMuxer;
     };
     return factory;
   };
 }
 
 /**
- * yamux answers each frame with an update of the window, which is a packet of its own and doubles the cost of a short
- * message. This sends an update only once there is enough to report.
+ * Coalesces window updates. yamux answers every frame with an update in its own packet, which doubles the cost of a
+ * short message.
  */
-function holdUpdates(made: FrameSender): void {
-  const held = new Map<number, number>();
-  const send = made.sendFrame.bind(made);
-  made.sendFrame = (header, data) => {
+function coalesceWindowUpdates(streamMuxer: FrameSender): void {
+  const deferredBytes = new Map<number, number>();
+  const send = streamMuxer.sendFrame.bind(streamMuxer);
+  streamMuxer.sendFrame = (header, data) => {
     const { type, flag, streamID, length } = header;
-    if (type !== windowUpdate) return send(header, data);
-    const total = length + (held.get(streamID) ?? 0);
-    const isHeld = flag === 0 && total < heldBytes;
-    if (isHeld) held.set(streamID, total);
-    else held.delete(streamID);
-    return isHeld || send({ ...header, length: total });
+    if (type !== windowUpdateType) return send(header, data);
+    const total = length + (deferredBytes.get(streamID) ?? 0);
+    const shouldDefer = flag === 0 && total < minWindowUpdateBytes;
+    if (shouldDefer) deferredBytes.set(streamID, total);
+    else deferredBytes.delete(streamID);
+    return shouldDefer || send({ ...header, length: total });
   };
 }

@@ -1,37 +1,46 @@
 import type { Stream } from '@libp2p/interface';
 import { spawn } from '../../../base/supervisor.ts';
-import type { Standing } from '../../../protocol/mesh/member.ts';
-import { byText, type PeerId } from '../../../protocol/values/ids.ts';
+import type { MembershipStatus } from '../../../protocol/mesh/member.ts';
+import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Backoff } from '../dialing/backoff.ts';
 import type { NetworkLog } from '../events.ts';
 import type { NetworkHandler } from '../network.ts';
 import { Link, type LinkEnd } from './link.ts';
 
 /**
- * How long the peer with the larger id waits for the other to open the stream. It does not wait forever, because some
- * hosts can be reached in only one direction.
+ * How long the peer with the larger id waits for the other peer to open the stream. It then opens the stream itself,
+ * because some hosts are reachable in only one direction.
  */
-const fallbackMs = 500;
-const firstRetryMs = 100;
-const lastRetryMs = 5_000;
+const openFallbackMs = 500;
+const minRetryMs = 100;
+const maxRetryMs = 5_000;
 const keepAliveMs = 2_000;
 /**
- * Silence is counted in checks, which are about a second apart. If this PC is too busy to check, it has not listened
- * either, so the time that passed says nothing about the neighbour.
+ * Number of silent checks before a neighbour is probed. Checks are about a second apart. Counting checks instead of
+ * time avoids blaming the neighbour when this PC was too busy to read.
  */
-const suspectChecks = 5;
-/** A neighbour that cannot be probed, because it dialled this peer, counts as lost after this many silent checks. */
-const deadChecks = 30;
-/** A single connection can break in the middle of its greeting, for example because a laptop moves. */
-const lostGreetingsToBlame = 2;
-/** A refused peer is dialled again after 1, 2, 4 … 60 minutes. */
-const firstAskMs = 60_000;
-const lastAskMs = 60 * 60_000;
-/** The first version redials at once after a refusal, and would do so for ever if it got an answer each time. */
-const unansweredMs = 30_000;
-const flushMs = 200;
-/** How long a new link may take to come up in place of a lost one. On a busy PC, the greeting takes seconds. */
-const greetingMs = 5_000;
+const silentChecksToProbe = 5;
+/**
+ * Number of silent checks after which a neighbour counts as lost if it cannot be probed, for example because it dialled
+ * this peer.
+ */
+const maxSilentChecks = 30;
+/**
+ * Number of failed hello exchanges in a row that indicate packet loss. A single failure can have other causes, such as
+ * a laptop changing networks.
+ */
+const packetLossThreshold = 2;
+/** A refused peer is redialled after 1, 2, 4 … 60 minutes. */
+const minRefusalBackoffMs = 60_000;
+const maxRefusalBackoffMs = 60 * 60_000;
+/**
+ * After a refusal, unacceptable hellos get no answer for this long. The first release redials immediately after each
+ * refusal and would otherwise loop forever.
+ */
+const refusalCooldownMs = 30_000;
+const flushTimeoutMs = 200;
+/** How long a replacement link may take to come up. On a busy PC, the hello exchange takes seconds. */
+const helloTimeoutMs = 5_000;
 
 /** A stream, and whether its connection is direct or relayed. */
 export interface Route {
@@ -45,53 +54,55 @@ export interface NeighbourHost {
   readonly graceMs: number;
   readonly handler: NetworkHandler;
   readonly log: NetworkLog;
-  standing(peer: PeerId): Standing;
+  standing(peer: PeerId): MembershipStatus;
   isConnected(peer: PeerId): boolean;
-  hasDirect(peer: PeerId): boolean;
-  /** Uses a direct connection, if there is one. */
+  hasDirectConnection(peer: PeerId): boolean;
+  /** Opens a stream. Prefers a direct connection. */
   openRoute(peer: PeerId): Promise<Route>;
   closeRelayed(peer: PeerId): void;
-  /** Dials until there is a connection. */
-  seek(peer: PeerId): void;
-  /** Its process has ended. */
-  ended(peer: PeerId): void;
-  /** Does not dial the peer for this long. */
-  hold(peer: PeerId, forMs: number): void;
-  /** Closes every connection, and dials again. */
-  abandon(peer: PeerId): void;
+  /** Dials the peer until it is connected. */
+  requestDial(peer: PeerId): void;
+  /** Reports that the peer's process has exited. */
+  onPeerExited(peer: PeerId): void;
+  /** Suspends dialling the peer. */
+  suspendDialing(peer: PeerId, durationMs: number): void;
+  /** Aborts every connection to the peer, which triggers a redial. */
+  abortConnections(peer: PeerId): void;
   addresses(peer: PeerId): readonly string[];
-  probe(peer: PeerId): Promise<Probe>;
+  probe(peer: PeerId): Promise<PeerProbeResult>;
 }
 
 /**
- * The state of a silent peer. `gone`: its host accepts no connection. `stopped`: the host accepts one, but the process
- * does not respond, because it is stopped or its PC is very busy. `answers`: a new connection works, so the old one is dead, for example because a PC moved to
- * another network. `unknown`: there is no address to try.
+ * The result of probing a silent peer.
+ * - `gone`: its host accepts no connection.
+ * - `stopped`: the host accepts, but the process does not respond, because it is suspended or its PC is overloaded.
+ * - `answers`: a new connection works, so the old connection is dead, for example after a network change.
+ * - `unknown`: there is no address to try.
  */
-export type Probe = 'gone' | 'stopped' | 'answers' | 'unknown';
+export type PeerProbeResult = 'gone' | 'stopped' | 'answers' | 'unknown';
 
 /**
- * Another peer, and the single link to it. Two peers may have several connections and streams, for example because both
- * dialled at once.
+ * Maintains the single link to another peer. Two peers may have several connections and streams, for example because
+ * both dialled at once.
  *
- * N1 The peer with the smaller id opens the stream. The other one does so only if none came in time.
- * N2 An incoming stream replaces the link, because its opener has none. The exception is a stream that this peer is
- *    opening and that N1 prefers.
- * N3 `onDown` is called if a link that was up is lost and `graceMs` pass without a new stream, or 5 s without a new
- *    link, and never otherwise.
- * N4 Silence alone never ends a link, since a stopped process is not lost, and a slow one even less. A probe must show
- *    that the link is dead. The same applies to a connection on which no link ever came up.
- * N5 A relayed link moves to a direct connection as soon as there is one, by the same rules.
+ * - N1: The peer with the smaller id opens the stream. The other peer does so only if no stream arrives in time.
+ * - N2: An incoming stream replaces the link, because its opener has no link. The exception is a stream that this peer
+ *   is opening and that N1 prefers.
+ * - N3: `onDown` is called only if a link that was up is lost, and `graceMs` pass without a new stream or 5 s without a
+ *   new link.
+ * - N4: Silence alone never ends a link, because a suspended or slow process is not lost. A probe must show that the
+ *   link is dead. The same applies to a connection on which no link ever came up.
+ * - N5: A relayed link moves to a direct connection as soon as one exists, by the same rules.
  */
 export class Neighbour {
   private readonly peer: PeerId;
   private readonly host: NeighbourHost;
   private readonly opensFirst: boolean;
-  private readonly retry = new Backoff(firstRetryMs, lastRetryMs);
-  private readonly asking = new Backoff(firstAskMs, lastAskMs);
+  private readonly retryBackoff = new Backoff(minRetryMs, maxRetryMs);
+  private readonly refusalBackoff = new Backoff(minRefusalBackoffMs, maxRefusalBackoffMs);
   private link: Link | null = null;
-  private linkIsOurs = false;
-  private linkIsDirect = false;
+  private isLinkOutbound = false;
+  private isLinkDirect = false;
   /** Whether the last call to the handler was `onUp`. */
   private reportedUp = false;
   /** Whether one side refused the other's last hello. */
@@ -99,22 +110,22 @@ export class Neighbour {
   private refusedAt = Number.NEGATIVE_INFINITY;
   private opening = false;
   private probing = false;
-  /** The number of checks in a row in which nothing was heard. */
+  /** The number of consecutive checks without received data. */
   private silentChecks = 0;
-  /** Connections in a row on which no link came up, although the peer answered a new connection meanwhile. */
-  private lostGreetings = 0;
+  /** The number of consecutive connections on which no link came up, although the peer answered a probe. */
+  private failedHellos = 0;
   private openTimer: NodeJS.Timeout | null = null;
   private graceTimer: NodeJS.Timeout | null = null;
-  /** When the link was lost, if `graceTimer` runs. */
+  /** When the link was lost. Valid while `graceTimer` is set. */
   private lostAt = 0;
-  /** Whether the process at the other end of the last connection is gone. */
-  private hasEnded = false;
+  /** Whether the peer's process has exited since the last connection. */
+  private hasExited = false;
   private stopped = false;
 
   constructor(peer: PeerId, host: NeighbourHost) {
     this.peer = peer;
     this.host = host;
-    this.opensFirst = byText(host.self, peer) < 0;
+    this.opensFirst = compareStrings(host.self, peer) < 0;
   }
 
   send(frame: Uint8Array): void {
@@ -130,39 +141,39 @@ export class Neighbour {
   }
 
   /** Whether the link is up and not suspiciously silent. */
-  answers(): boolean {
-    return this.isUp() && this.silentChecks < suspectChecks;
+  isResponsive(): boolean {
+    return this.isUp() && this.silentChecks < silentChecksToProbe;
   }
 
   /**
-   * Whether small packets get through and large ones do not. A slow PC cannot cause this: it would have answered the
-   * greeting before the newer connection.
+   * Whether small packets get through but large packets do not. Slowness cannot cause this pattern: a slow PC would
+   * have answered the hello before the newer probe.
    */
   losesLargePackets(): boolean {
-    return this.lostGreetings >= lostGreetingsToBlame;
+    return this.failedHellos >= packetLossThreshold;
   }
 
-  /** A new connection is open, inbound or outbound. */
-  connected(): void {
-    this.hasEnded = false;
-    if (this.mustSpeakFirst()) return;
-    this.openIn(this.opensFirst ? 0 : fallbackMs);
+  /** Handles a new inbound or outbound connection. */
+  onConnected(): void {
+    this.hasExited = false;
+    if (this.mustWaitForHello()) return;
+    this.scheduleOpen(this.opensFirst ? 0 : openFallbackMs);
   }
 
-  /** The last direct connection has closed. If the link used it, the link ends by itself. */
-  disconnected(hasEnded: Promise<boolean>): void {
-    if (!this.stopped) this.host.seek(this.peer);
+  /** Handles the close of the last direct connection. A link on that connection ends by itself. */
+  onDisconnected(hasExited: Promise<boolean>): void {
+    if (!this.stopped) this.host.requestDial(this.peer);
     spawn('checking a lost peer', async () => {
-      this.hasEnded = await hasEnded;
-      if (this.hasEnded) this.host.ended(this.peer);
+      this.hasExited = await hasExited;
+      if (this.hasExited) this.host.onPeerExited(this.peer);
     });
   }
 
-  /** The neighbour has opened a stream (N2). */
-  incoming(route: Route): void {
-    const oursIsUnderWay = this.opening || (this.link !== null && !this.link.isUp() && this.linkIsOurs);
-    if (this.stopped || (this.opensFirst && oursIsUnderWay)) decline(route);
-    else this.adopt(route, false);
+  /** Handles a stream that the neighbour has opened (N2). */
+  onIncomingStream(route: Route): void {
+    const isOpeningOutbound = this.opening || (this.link !== null && !this.link.isUp() && this.isLinkOutbound);
+    if (this.stopped || (this.opensFirst && isOpeningOutbound)) rejectRoute(route);
+    else this.startLink(route, false);
   }
 
   /** Whether there is no link and none is being opened. */
@@ -172,50 +183,51 @@ export class Neighbour {
     );
   }
 
-  /** Must be called about once per second (N4). */
+  /** Sends keep-alives and probes a silent neighbour (N4). Call it about once per second. */
   checkSilence(): void {
     this.link?.keepAlive(keepAliveMs);
-    // A link that is up has a connection. Looking for it takes longer than all the rest.
+    // Check the link first: a link that is up implies a connection, and the connection lookup is the slowest part of
+    // this method.
     const isOpen = (): boolean => this.isUp() || this.host.isConnected(this.peer);
-    const isSilent = this.link?.takeSign() !== true && !this.refused && isOpen();
+    const isSilent = this.link?.consumeActivity() !== true && !this.refused && isOpen();
     this.silentChecks = isSilent ? this.silentChecks + 1 : 0;
-    if (this.silentChecks >= suspectChecks && !this.probing) spawn('probing a peer', () => this.probe());
+    if (this.silentChecks >= silentChecksToProbe && !this.probing) spawn('probing a peer', () => this.probe());
   }
 
-  /** An address of the connection has disappeared from one of the PCs. If a new connection works, the link is dead. */
+  /** Probes the link after one of its addresses has disappeared. If a new connection works, the old link is dead. */
   async recheck(): Promise<void> {
     const link = this.link;
-    if (link === null || !link.isUp() || !this.linkIsDirect || this.probing) return;
+    if (link === null || !link.isUp() || !this.isLinkDirect || this.probing) return;
     this.probing = true;
-    const found = await this.host.probe(this.peer);
+    const result = await this.host.probe(this.peer);
     this.probing = false;
-    if (found === 'answers' && link === this.link && !this.stopped) this.giveUp('its address is gone');
+    if (result === 'answers' && link === this.link && !this.stopped) this.abortLink('its address is gone');
   }
 
-  /** Sends queued frames, and calls `onDown` if the link was up. */
-  async dismiss(): Promise<void> {
+  /** Flushes queued frames, closes the link, and calls `onDown` if it was up. */
+  async disconnect(): Promise<void> {
     await this.stop();
     if (this.reportedUp) this.host.handler.onDown(this.peer, false);
   }
 
-  /** Sends queued frames, with a time limit. No handler is called after this. */
+  /** Flushes queued frames, with a timeout, and closes the link. No handler is called afterwards. */
   async stop(): Promise<void> {
     this.stopped = true;
     if (this.openTimer !== null) clearTimeout(this.openTimer);
     if (this.graceTimer !== null) clearTimeout(this.graceTimer);
-    if (this.link !== null) await closeWithin(this.link, flushMs);
+    if (this.link !== null) await closeWithin(this.link, flushTimeoutMs);
   }
 
-  /** Whether only a hello that is accepted gets an answer. The neighbour has to open the stream then. */
-  private mustSpeakFirst(): boolean {
+  /** Whether this side stays silent until it receives an acceptable hello. The neighbour must then open the stream. */
+  private mustWaitForHello(): boolean {
     return this.wasJustRefused() || this.host.standing(this.peer) !== 'member';
   }
 
   private wasJustRefused(): boolean {
-    return performance.now() - this.refusedAt < unansweredMs;
+    return performance.now() - this.refusedAt < refusalCooldownMs;
   }
 
-  private openIn(delayMs: number): void {
+  private scheduleOpen(delayMs: number): void {
     if (this.openTimer !== null) clearTimeout(this.openTimer);
     this.openTimer = setTimeout(() => spawn('opening a link', () => this.open()), delayMs);
   }
@@ -223,12 +235,12 @@ export class Neighbour {
   private async open(): Promise<void> {
     this.openTimer = null;
     if (this.stopped || this.opening || !this.host.isConnected(this.peer)) return;
-    if (!this.isBetter(this.host.hasDirect(this.peer))) return;
+    if (!this.isBetter(this.host.hasDirectConnection(this.peer))) return;
     this.opening = true;
     try {
       const route = await this.host.openRoute(this.peer);
-      if (this.stopped || !this.isBetter(route.direct)) decline(route);
-      else this.adopt(route, true);
+      if (this.stopped || !this.isBetter(route.direct)) rejectRoute(route);
+      else this.startLink(route, true);
     } catch {
       this.recover();
     } finally {
@@ -238,12 +250,12 @@ export class Neighbour {
 
   /** Whether a new stream would be better than the current link (N5). */
   private isBetter(direct: boolean): boolean {
-    return this.link === null || (direct && !this.linkIsDirect);
+    return this.link === null || (direct && !this.isLinkDirect);
   }
 
-  private adopt({ stream, direct }: Route, ours: boolean): void {
+  private startLink({ stream, direct }: Route, isOutbound: boolean): void {
     const replaced = this.link;
-    if (this.reportedUp) this.startGrace(greetingMs);
+    if (this.reportedUp) this.startGrace(helloTimeoutMs);
     const link: Link = new Link(
       stream,
       {
@@ -253,30 +265,30 @@ export class Neighbour {
         onFrame: (frame) => (link === this.link ? this.host.handler.onFrame(this.peer, frame) : undefined),
         onEnd: (end) => this.onEnd(link, end),
       },
-      this.mustSpeakFirst(),
+      this.mustWaitForHello(),
     );
     this.link = link;
-    this.linkIsOurs = ours;
-    this.linkIsDirect = direct;
+    this.isLinkOutbound = isOutbound;
+    this.isLinkDirect = direct;
     replaced?.abort('replaced by a newer one');
     link.start();
   }
 
   private onUp(link: Link): void {
     if (link !== this.link || this.stopped) return;
-    this.retry.reset();
-    if (this.refused) this.host.hold(this.peer, 0);
+    this.retryBackoff.reset();
+    if (this.refused) this.host.suspendDialing(this.peer, 0);
     this.refused = false;
     this.refusedAt = Number.NEGATIVE_INFINITY;
-    this.asking.reset();
-    this.lostGreetings = 0;
+    this.refusalBackoff.reset();
+    this.failedHellos = 0;
     if (this.graceTimer !== null) clearTimeout(this.graceTimer);
     this.graceTimer = null;
     this.reportedUp = true;
     this.host.handler.onUp(this.peer, { addresses: this.host.addresses(this.peer) });
     // N5: nothing is sent over relayed connections after this.
-    if (this.linkIsDirect) this.host.closeRelayed(this.peer);
-    else if (this.host.hasDirect(this.peer)) this.connected();
+    if (this.isLinkDirect) this.host.closeRelayed(this.peer);
+    else if (this.host.hasDirectConnection(this.peer)) this.onConnected();
   }
 
   private onEnd(link: Link, end: LinkEnd): void {
@@ -288,8 +300,10 @@ export class Neighbour {
       case 'refused':
         this.host.log({ event: 'link-refused', peer: this.peer, by: end.by, reason: end.reason });
         this.refusedAt = performance.now();
-        this.host.hold(this.peer, this.asking.nextMs());
-        spawn('closing a link', () => closeWithin(link, flushMs).then(() => this.host.abandon(this.peer)));
+        this.host.suspendDialing(this.peer, this.refusalBackoff.nextMs());
+        spawn('closing a link', () =>
+          closeWithin(link, flushTimeoutMs).then(() => this.host.abortConnections(this.peer)),
+        );
         return;
       case 'lost':
         this.host.log({ event: 'link-lost', peer: this.peer, reason: end.reason });
@@ -298,51 +312,52 @@ export class Neighbour {
     }
   }
 
-  /** The link is lost: opens a stream on another connection if there is one, and otherwise dials. */
+  /** Recovers from a lost link: opens a stream on another connection if there is one, and otherwise dials. */
   private recover(): void {
     if (this.stopped || this.link !== null || this.wasJustRefused()) return;
-    if (this.host.isConnected(this.peer)) this.openIn(this.opensFirst ? this.retry.nextMs() : fallbackMs);
-    else this.host.seek(this.peer);
+    if (this.host.isConnected(this.peer))
+      this.scheduleOpen(this.opensFirst ? this.retryBackoff.nextMs() : openFallbackMs);
+    else this.host.requestDial(this.peer);
   }
 
-  private startGrace(forMs: number): void {
+  private startGrace(durationMs: number): void {
     if (this.graceTimer === null) this.lostAt = performance.now();
     else clearTimeout(this.graceTimer);
-    const down = (): void => {
+    const reportDown = (): void => {
       this.graceTimer = null;
       this.reportedUp = false;
-      this.host.handler.onDown(this.peer, this.hasEnded);
+      this.host.handler.onDown(this.peer, this.hasExited);
     };
-    this.graceTimer = setTimeout(down, Math.min(forMs, this.lostAt + greetingMs - performance.now()));
+    this.graceTimer = setTimeout(reportDown, Math.min(durationMs, this.lostAt + helloTimeoutMs - performance.now()));
   }
 
   private async probe(): Promise<void> {
     const silentBefore = this.silentChecks;
     this.probing = true;
-    // A relayed peer cannot be reached directly anyway. If the relay dies, the link ends by itself.
-    const isDirect = this.link === null ? this.host.hasDirect(this.peer) : this.linkIsDirect;
-    const found = isDirect ? await this.host.probe(this.peer) : 'unknown';
+    // Do not probe a relayed peer: it is not directly reachable anyway. If the relay dies, the link ends by itself.
+    const isDirect = this.link === null ? this.host.hasDirectConnection(this.peer) : this.isLinkDirect;
+    const result = isDirect ? await this.host.probe(this.peer) : 'unknown';
     this.probing = false;
-    if (this.stopped || this.silentChecks < suspectChecks) return;
-    if (found === 'stopped' || (found === 'unknown' && this.silentChecks < deadChecks)) return;
-    // A peer that takes long to answer a new connection may still answer the old one.
-    if (found === 'answers' && this.silentChecks - silentBefore > silentBefore) return;
-    if (found === 'answers' && !this.isUp()) this.lostGreetings += 1;
-    this.giveUp(found === 'answers' ? 'only a new connection works' : 'its host does not answer');
+    if (this.stopped || this.silentChecks < silentChecksToProbe) return;
+    if (result === 'stopped' || (result === 'unknown' && this.silentChecks < maxSilentChecks)) return;
+    // If the probe itself was slow, the peer may still answer on the old connection.
+    if (result === 'answers' && this.silentChecks - silentBefore > silentBefore) return;
+    if (result === 'answers' && !this.isUp()) this.failedHellos += 1;
+    this.abortLink(result === 'answers' ? 'only a new connection works' : 'its host does not answer');
   }
 
-  private giveUp(reason: string): void {
+  private abortLink(reason: string): void {
     this.silentChecks = 0;
     this.link?.abort(reason);
-    this.host.abandon(this.peer);
+    this.host.abortConnections(this.peer);
   }
 }
 
-const decline = ({ stream }: Route): void => stream.abort(new Error('another stream is preferred'));
+const rejectRoute = ({ stream }: Route): void => stream.abort(new Error('another stream is preferred'));
 
-async function closeWithin(link: Link, withinMs: number): Promise<void> {
-  const bound = Promise.withResolvers<void>();
-  const timer = setTimeout(bound.resolve, withinMs);
-  await Promise.race([link.close(), bound.promise]);
+async function closeWithin(link: Link, timeoutMs: number): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  const timer = setTimeout(timeout.resolve, timeoutMs);
+  await Promise.race([link.close(), timeout.promise]);
   clearTimeout(timer);
 }

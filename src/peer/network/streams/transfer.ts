@@ -4,100 +4,106 @@ import { decode, encode } from 'it-length-prefixed';
 import { pipe } from 'it-pipe';
 import { z } from 'zod';
 import { messageOf } from '../../../base/exit.ts';
-import { fromBytes, toBytes } from '../../../protocol/values/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../../protocol/values/cbor.ts';
 import { RefusedError } from '../network.ts';
-import { drained } from './drained.ts';
+import { waitForDrain } from './drained.ts';
 
 /**
- * Transfers data that is larger than a frame. Each transfer has its own stream, so that it does not delay frames. First
- * comes a request, then the data in chunks from one side or the other. A `put` ends with an answer once the receiver
- * has stored everything:
+ * The protocol for data that is larger than a frame. Each transfer has its own stream, so that it does not delay
+ * frames. A request comes first, then the data in chunks. A `put` ends with an answer once the receiver has stored
+ * everything:
  *
  *   put name, chunk…, end ─→ taken | reason          get name ─→ found | reason, chunk…, end
  *
- * If the receiver already has the data or does not want it, it answers a `put` early, and the sender stops. The sender
- * waits whenever the stream is full, so it is never faster than the receiver's disk.
+ * If the receiver already has the data or refuses it, it answers a `put` early, and the sender stops. Backpressure
+ * keeps the sender from outrunning the receiver's disk.
  */
 export const transferProtocol = '/issue-mesh/file/1';
 
-const maxName = 200;
-const maxChunk = 128 * 1024;
-/** How many unread messages may wait before a stream is paused. Each has at most 64 KiB. */
-const maxWaiting = 16;
+const maxNameLength = 200;
+const maxChunkBytes = 128 * 1024;
+/** Maximum number of unread messages before the stream is paused. Each is at most 64 KiB. */
+const maxUnreadMessages = 16;
 /** A transfer without progress for this long is aborted. */
-const idleMs = 20_000;
+const idleTimeoutMs = 20_000;
 
-const requestSchema = z.object({ type: z.enum(['put', 'get']), name: z.string().min(1).max(maxName) });
+const requestSchema = z.object({ type: z.enum(['put', 'get']), name: z.string().min(1).max(maxNameLength) });
 const answerSchema = z.object({ ok: z.boolean(), reason: z.string().max(500) });
 
 type Chunks = AsyncIterable<Uint8Array>;
 
 /** Handles the requests of other peers. */
 export interface TransferHandler {
-  /** Resolves once the data is stored. The reason of a rejection is sent to the sender. */
+  /** Resolves once the data is stored. If it rejects, the error message goes to the sender. */
   onPut(name: string, chunks: Chunks): Promise<void>;
-  /** Null if it is not here. */
+  /** Resolves to the file's chunks, or null if the file is not here. */
   onGet(name: string): Promise<Chunks | null>;
 }
 
-/** Answers one request. Never rejects, because the sender notices a broken stream itself. */
+/** Serves one request. Never rejects: on an error it aborts the stream, which the remote peer notices. */
 export async function serveTransfer(stream: Stream, handler: TransferHandler): Promise<void> {
-  const wire = new Wire(stream);
+  const channel = new TransferChannel(stream);
   try {
-    const request = requestSchema.parse(await wire.next());
+    const request = requestSchema.parse(await channel.readObject());
     if (request.type === 'put') {
-      await wire.sendObject(await tried(() => handler.onPut(request.name, wire.rest())));
+      await channel.sendObject(await toAnswer(() => handler.onPut(request.name, channel.readChunks())));
     } else {
-      const found = await handler.onGet(request.name);
-      await wire.sendObject({ ok: found !== null, reason: found === null ? 'not here' : '' });
-      if (found !== null) await wire.sendAll(found);
+      const chunks = await handler.onGet(request.name);
+      await channel.sendObject({ ok: chunks !== null, reason: chunks === null ? 'not here' : '' });
+      if (chunks !== null) await channel.sendChunks(chunks);
     }
     await stream.close();
   } catch (error) {
     stream.abort(new Error(messageOf(error)));
   } finally {
-    wire.end();
+    channel.dispose();
   }
 }
 
-/** Sends a copy. Resolves once the receiver has stored it. @throws if it has not. */
-export async function put(stream: Stream, name: string, chunks: Chunks): Promise<void> {
-  const wire = new Wire(stream);
+/**
+ * Uploads a file. Resolves once the receiver has stored it.
+ * @throws if the receiver did not store it.
+ */
+export async function uploadFile(stream: Stream, name: string, chunks: Chunks): Promise<void> {
+  const channel = new TransferChannel(stream);
   try {
-    await wire.sendObject({ type: 'put', name });
-    const answering = wire.next();
-    const sending = wire.sendAll(chunks).then(() => stream.close());
-    for (const one of [answering, sending]) one.catch(() => {});
-    const isSent = await Promise.race([sending.then(() => true), answering.then(() => false)]);
-    const answer = answerSchema.parse(await answering);
+    await channel.sendObject({ type: 'put', name });
+    const answerPromise = channel.readObject();
+    const sendPromise = channel.sendChunks(chunks).then(() => stream.close());
+    for (const promise of [answerPromise, sendPromise]) promise.catch(() => {});
+    const isSent = await Promise.race([sendPromise.then(() => true), answerPromise.then(() => false)]);
+    const answer = answerSchema.parse(await answerPromise);
     if (!isSent) stream.abort(new Error('answered before the end'));
     if (!answer.ok) throw new Error(answer.reason);
   } catch (error) {
     stream.abort(new Error(messageOf(error)));
     throw error;
   } finally {
-    wire.end();
+    channel.dispose();
   }
 }
 
-/** Fetches a copy, chunk by chunk. @throws if the other peer does not have it or the stream breaks. */
-export async function* get(stream: Stream, name: string): AsyncGenerator<Uint8Array> {
-  const wire = new Wire(stream);
+/**
+ * Downloads a file in chunks.
+ * @throws if the remote peer lacks the file or the stream breaks.
+ */
+export async function* downloadFile(stream: Stream, name: string): AsyncGenerator<Uint8Array> {
+  const channel = new TransferChannel(stream);
   try {
-    await wire.sendObject({ type: 'get', name });
+    await channel.sendObject({ type: 'get', name });
     await stream.close();
-    const answer = answerSchema.parse(await wire.next());
+    const answer = answerSchema.parse(await channel.readObject());
     if (!answer.ok) throw new RefusedError(answer.reason);
-    yield* wire.rest();
+    yield* channel.readChunks();
   } catch (error) {
     stream.abort(new Error(messageOf(error)));
     throw error;
   } finally {
-    wire.end();
+    channel.dispose();
   }
 }
 
-async function tried(action: () => Promise<void>): Promise<z.infer<typeof answerSchema>> {
+async function toAnswer(action: () => Promise<void>): Promise<z.infer<typeof answerSchema>> {
   try {
     await action();
     return { ok: true, reason: '' };
@@ -106,30 +112,34 @@ async function tried(action: () => Promise<void>): Promise<z.infer<typeof answer
   }
 }
 
-/** Length-prefixed objects and chunks on one stream, with a timeout if there is no progress. */
-class Wire {
+/** Reads and writes length-prefixed objects and chunks on one stream, with an idle timeout. */
+class TransferChannel {
   readonly #stream: Stream;
   readonly #incoming: AsyncIterator<Uint8Array>;
-  #idle: NodeJS.Timeout;
+  #idleTimer: NodeJS.Timeout;
 
   constructor(stream: Stream) {
     this.#stream = stream;
-    this.#incoming = pipe(messagesOf(stream), (bytes) => decode(bytes, { maxDataLength: maxChunk }), subarrays);
-    this.#idle = this.#watch();
+    this.#incoming = pipe(
+      readMessages(stream),
+      (bytes) => decode(bytes, { maxDataLength: maxChunkBytes }),
+      toByteArrays,
+    );
+    this.#idleTimer = this.#startIdleTimer();
   }
 
-  async next(): Promise<unknown> {
+  async readObject(): Promise<unknown> {
     const { value, done } = await this.#incoming.next();
-    this.#moved();
+    this.#resetIdleTimer();
     if (done === true) throw new Error('the stream ended too early');
-    return fromBytes(value);
+    return decodeCbor(value);
   }
 
-  /** An empty chunk marks the end. A stream that ends without one was interrupted. */
-  async *rest(): AsyncGenerator<Uint8Array> {
+  /** Yields data chunks up to the empty chunk that marks the end. Throws if the stream ends before that marker. */
+  async *readChunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const { value, done } = await this.#incoming.next();
-      this.#moved();
+      this.#resetIdleTimer();
       if (done === true) throw new Error('the stream was cut');
       if (value.length === 0) return;
       yield value;
@@ -137,43 +147,44 @@ class Wire {
   }
 
   async sendObject(value: unknown): Promise<void> {
-    await this.#send(toBytes(value));
+    await this.#send(encodeCbor(value));
   }
 
-  async sendAll(chunks: Chunks): Promise<void> {
+  async sendChunks(chunks: Chunks): Promise<void> {
     for await (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += maxChunk) await this.#send(chunk.subarray(at, at + maxChunk));
+      for (let offset = 0; offset < chunk.length; offset += maxChunkBytes)
+        await this.#send(chunk.subarray(offset, offset + maxChunkBytes));
     }
     await this.#send(new Uint8Array());
   }
 
-  end(): void {
-    clearTimeout(this.#idle);
+  dispose(): void {
+    clearTimeout(this.#idleTimer);
   }
 
   async #send(bytes: Uint8Array): Promise<void> {
-    this.#stream.send(encode.single(bytes, { maxDataLength: maxChunk }));
-    if (this.#stream.writableNeedsDrain) await drained(this.#stream);
-    this.#moved();
+    this.#stream.send(encode.single(bytes, { maxDataLength: maxChunkBytes }));
+    if (this.#stream.writableNeedsDrain) await waitForDrain(this.#stream);
+    this.#resetIdleTimer();
   }
 
-  #moved(): void {
-    clearTimeout(this.#idle);
-    this.#idle = this.#watch();
+  #resetIdleTimer(): void {
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = this.#startIdleTimer();
   }
 
-  #watch(): NodeJS.Timeout {
-    return setTimeout(() => this.#stream.abort(new Error('no progress for too long')), idleMs);
+  #startIdleTimer(): NodeJS.Timeout {
+    return setTimeout(() => this.#stream.abort(new Error('no progress for too long')), idleTimeoutMs);
   }
 }
 
-/** The received messages, with backpressure: the stream's own iterator would buffer everything that the sender has. */
-async function* messagesOf(stream: Stream): AsyncGenerator<StreamMessageEvent['data']> {
-  const options = { close: ['end', 'close'], highWaterMark: maxWaiting, lowWaterMark: 1 };
+/** Yields received messages with backpressure. The stream's own iterator would buffer without limit. */
+async function* readMessages(stream: Stream): AsyncGenerator<StreamMessageEvent['data']> {
+  const options = { close: ['end', 'close'], highWaterMark: maxUnreadMessages, lowWaterMark: 1 };
   const events = on(stream as unknown as EventTarget, 'message', options) as AsyncIterable<[StreamMessageEvent]>;
   for await (const [{ data }] of events) yield data;
 }
 
-async function* subarrays(items: AsyncIterable<{ subarray(): Uint8Array }>): AsyncGenerator<Uint8Array> {
+async function* toByteArrays(items: AsyncIterable<{ subarray(): Uint8Array }>): AsyncGenerator<Uint8Array> {
   for await (const item of items) yield item.subarray();
 }

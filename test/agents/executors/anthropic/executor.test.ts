@@ -3,9 +3,9 @@ import { open } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test } from 'vitest';
 import { AnthropicExecutor } from '../../../../src/agents/executors/anthropic/executor.ts';
-import { codePlaces } from '../../../../src/agents/executors/anthropic/places.ts';
+import { findCodePaths } from '../../../../src/agents/executors/anthropic/places.ts';
 import { listProcesses } from '../../../../src/sandbox/processes/processes.ts';
-import type { Needs } from '../../../../src/sandbox/sandbox.ts';
+import type { SandboxNeeds } from '../../../../src/sandbox/sandbox.ts';
 import { killAll, useBench } from '../../../contracts/executor.ts';
 import { startConnectProxy } from '../../../support/connect-proxy.ts';
 import { blocksOf } from '../../../support/messages-api/call.ts';
@@ -174,7 +174,7 @@ test('the API key is not in the memory of the agent’s processes', async () => 
   const run = bench.run(executor);
   await waitFor('the command', () => bench.read('begun.txt') !== null, bench.progress);
   const pass = (JSON.parse(readFileSync(`${bench.cwd}/../agent/order.json`, 'utf8')) as { pass: string }).pass;
-  const pids = listProcesses(bench.mark).flatMap(({ pid, marked }) => (marked ? [pid] : []));
+  const pids = listProcesses(bench.mark).flatMap(({ pid, isTagged }) => (isTagged ? [pid] : []));
   // Finding the pass proves that the search works.
   expect(await isInMemory(pids, pass)).toBe(true);
   expect(await isInMemory(pids, apiKey)).toBe(false);
@@ -206,7 +206,7 @@ describe('in a sandbox with a proxy as its only way out', () => {
   test('the model is reached through the proxy, at the one host that the agent asks for', async () => {
     await using proxy = await startConnectProxy();
     const executor = await executorOf(conversation([bash('echo "$HTTPS_PROXY" > way.txt'), done]));
-    const needed: Needs[] = [];
+    const needed: SandboxNeeds[] = [];
     const outcome = await bench.run(executor, {
       confine: async (command, needs) => {
         needed.push(needs);
@@ -238,7 +238,7 @@ describe('in a sandbox with a proxy as its only way out', () => {
 test('an agent that runs from source code can also read its npm packages', async () => {
   api = new MessagesApi(conversation([]));
   const inRoot = (path: string): string => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
-  const places = await codePlaces(inRoot('src/agents/executors/anthropic/agent.ts'));
+  const places = await findCodePaths(inRoot('src/agents/executors/anthropic/agent.ts'));
   expect(places).toEqual(expect.arrayContaining([inRoot('src'), inRoot('node_modules')]));
   expect(places).not.toContain(inRoot('test'));
 });

@@ -1,7 +1,7 @@
 import { APIConnectionError, APIError } from '@anthropic-ai/sdk';
 import { expect, test } from 'vitest';
 import { classifyFailure } from '../../../../src/agents/executors/anthropic/failures.ts';
-import { gateHeader } from '../../../../src/agents/executors/gate/gate-headers.ts';
+import { proxyMarkerHeader } from '../../../../src/agents/executors/gate/gate-headers.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const now = wallMs(Date.parse('2026-11-30T12:00:00Z'));
@@ -69,7 +69,7 @@ test.each<[string, unknown, object]>([
   ['a bad request', refused(400, 'invalid_request_error', 'messages.1: no'), { type: 'refused' }],
   [
     'a call that the gate does not let through',
-    refused(400, 'invalid_request_error', 'the budget is spent', { [gateHeader]: 'refused' }),
+    refused(400, 'invalid_request_error', 'the budget is spent', { [proxyMarkerHeader]: 'refused' }),
     { type: 'final' },
   ],
   ['an unknown model', refused(404, 'not_found_error', 'model: x'), { type: 'final' }],

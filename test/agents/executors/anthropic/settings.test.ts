@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { modelId } from '../../../../src/agents/executors/anthropic/settings.ts';
+import { resolveModelId } from '../../../../src/agents/executors/anthropic/settings.ts';
 
 test.each([
   ['opus', 'claude-opus-5-6'],
@@ -12,5 +12,5 @@ test.each([
   ['inherit', 'claude-sonnet-5-6'],
   ['claude-haiku-4-5', 'claude-haiku-4-5'],
 ])('the model %s of a specialist has a name that the API knows', (model, id) => {
-  expect(modelId(model)).toBe(id);
+  expect(resolveModelId(model)).toBe(id);
 });

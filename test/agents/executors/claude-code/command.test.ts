@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { argumentsFor, environmentFor } from '../../../../src/agents/executors/claude-code/command.ts';
+import { buildClaudeArgs, buildClaudeEnv } from '../../../../src/agents/executors/claude-code/command.ts';
 
 const id = '11111111-2222-4333-8444-555555555555';
 const choices = {
-  knows: () => true,
+  supports: () => true,
   model: null,
   tools: null,
   disallowedTools: [],
@@ -13,8 +13,8 @@ const choices = {
   settings: {},
   options: [],
 };
-const argumentsWith = (changes: Partial<Parameters<typeof argumentsFor>[1]> = {}, isResumed = false) =>
-  argumentsFor({ id, isResumed, text: '' }, { ...choices, ...changes });
+const argumentsWith = (changes: Partial<Parameters<typeof buildClaudeArgs>[1]> = {}, isResumed = false) =>
+  buildClaudeArgs({ id, isResumed, text: '' }, { ...choices, ...changes });
 /** The values between this flag and the next one. */
 function valuesOf(args: readonly string[], flag: string): readonly string[] | null {
   const from = args.indexOf(flag);
@@ -72,7 +72,7 @@ test('by default, all tools that need no person are allowed', () => {
 
 test('options that this version of the CLI lacks are left out, with their values', () => {
   const lacks = ['--permission-prompts', '--system-prompt-snapshot', '--include-partial-messages', '--max-turns'];
-  const args = argumentsWith({ knows: (option) => !lacks.includes(option) });
+  const args = argumentsWith({ supports: (option) => !lacks.includes(option) });
   for (const option of lacks) expect(args).not.toContain(option);
   for (const value of ['none', 'off', '7']) expect(args).not.toContain(value);
   expect(valuesOf(args, '--permission-mode')).toEqual(['acceptEdits']);
@@ -89,7 +89,7 @@ test('the limits on turns and costs are passed on', () => {
 });
 
 const environmentWith = (idleMs: number) =>
-  environmentFor({ tmp: '/tmp/of-it', access: { env: {} }, retries: 3, limits: { idleMs } });
+  buildClaudeEnv({ tmp: '/tmp/of-it', access: { env: {} }, retries: 3, limits: { idleMs } });
 
 test('a command times out before its silence would end the run', () => {
   expect(environmentWith(10_000)).toMatchObject({

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { changedLines } from '../../../../src/agents/executors/claude-code/tool-uses.ts';
-import { resultLines } from '../../../../src/agents/executors/cli/output.ts';
+import { formatInputDetails } from '../../../../src/agents/executors/claude-code/tool-uses.ts';
+import { formatResultLines } from '../../../../src/agents/executors/cli/output.ts';
 
 test('an edit is logged as its changed lines', () => {
   const edit = {
@@ -8,16 +8,16 @@ test('an edit is logged as its changed lines', () => {
     old_string: 'if (a) {\n  helo();\n}',
     new_string: 'if (a) {\n  hello();\n  bye();\n}',
   };
-  expect(changedLines(edit)).toEqual(['  -   helo();', '  +   hello();', '  +   bye();']);
+  expect(formatInputDetails(edit)).toEqual(['  -   helo();', '  +   hello();', '  +   bye();']);
 });
 
 test('a command of several lines is logged whole', () => {
-  expect(changedLines({ command: 'cd web\nnpm test' })).toEqual(['  | npm test']);
+  expect(formatInputDetails({ command: 'cd web\nnpm test' })).toEqual(['  | npm test']);
 });
 
 test('what is cut is counted', () => {
-  expect(changedLines({ file_path: 'a.ts', content: 'line\n'.repeat(100) }).at(-1)).toBe('  (60 more lines)');
-  expect(resultLines(`${'x'.repeat(3_000)}\n`.repeat(5)).slice(1)).toEqual([
+  expect(formatInputDetails({ file_path: 'a.ts', content: 'line\n'.repeat(100) }).at(-1)).toBe('  (60 more lines)');
+  expect(formatResultLines(`${'x'.repeat(3_000)}\n`.repeat(5)).slice(1)).toEqual([
     expect.stringMatching(/…$/),
     '  (3 more lines)',
   ]);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type ClaudeExit, outcomeOf } from '../../../../src/agents/executors/claude-code/outcome.ts';
+import { type ClaudeExit, toClaudeOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
 import type { RunOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { LimitedExit } from '../../../../src/sandbox/limits/limited.ts';
@@ -12,7 +12,7 @@ const exited = (code: number | null, signal: string | null = null): LimitedExit 
 const now = wallMs(1_000_000);
 
 const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<ClaudeExit> = {}): RunOutcome =>
-  outcomeOf({
+  toClaudeOutcome({
     exit,
     transcript: hear(lines).transcript,
     stderrTail: [],

@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claudeCode } from '../../../../src/agents/executors/claude-code/abilities.ts';
 import { claudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
-import { findProgram } from '../../../../src/agents/executors/cli/program.ts';
+import { findAgentExecutable } from '../../../../src/agents/executors/cli/program.ts';
 import { useFolder } from '../../support.ts';
 
 const folder = useFolder();
@@ -22,14 +22,16 @@ test('the program is found on the PATH, also behind a link, and needs to read it
   const file = program(['share', 'versions', '2.1'], 'a binary');
   mkdirSync(at('bin'));
   symlinkSync(file, at('bin', 'claude'));
-  const found = await findProgram(claudeCode, settings({ PATH: [at('none'), at('bin')].join(delimiter) }));
+  const found = await findAgentExecutable(claudeCode, settings({ PATH: [at('none'), at('bin')].join(delimiter) }));
   expect(found).toEqual({ file, readable: [realpathSync(at('share', 'versions'))] });
 });
 
 test('CLAUDE_CODE_PATH wins over the PATH', async () => {
   const file = program(['own'], 'a binary');
   program(['bin', 'claude'], 'another');
-  expect(await findProgram(claudeCode, settings({ PATH: at('bin'), CLAUDE_CODE_PATH: at('own') }))).toMatchObject({
+  expect(
+    await findAgentExecutable(claudeCode, settings({ PATH: at('bin'), CLAUDE_CODE_PATH: at('own') })),
+  ).toMatchObject({
     file,
   });
 });
@@ -40,7 +42,7 @@ test('a program that is a script also needs to read its package and Node', async
   const node = program(['node-24', 'bin', 'node'], 'a binary');
   mkdirSync(at('bin'));
   symlinkSync(node, at('bin', 'node'));
-  const found = await findProgram(claudeCode, settings({ PATH: at('bin'), CLAUDE_CODE_PATH: file }));
+  const found = await findAgentExecutable(claudeCode, settings({ PATH: at('bin'), CLAUDE_CODE_PATH: file }));
   const own = [realpathSync(at('lib', 'claude-code', 'bin')), realpathSync(at('lib', 'claude-code'))];
   expect(found).toMatchObject({ readable: [...own, at('bin', 'node'), node] });
 });
@@ -77,7 +79,7 @@ test.each<[string, (real: string) => void]>([
   mkdirSync(at('shims'));
   mkdirSync(at('tools'));
   install(file);
-  const found = await findProgram(
+  const found = await findAgentExecutable(
     claudeCode,
     settings({ PATH: [at('shims'), at('tools'), '/usr/bin'].join(delimiter) }),
   );
@@ -88,19 +90,22 @@ test('a version manager that has no version of the program does not stand for it
   program(['tools', 'mise'], '#!/bin/sh\nexit 1\n');
   mkdirSync(at('shims'));
   symlinkSync(at('tools', 'mise'), at('shims', 'claude'));
-  expect(await findProgram(claudeCode, settings({ PATH: at('shims') }))).toHaveProperty('problem');
+  expect(await findAgentExecutable(claudeCode, settings({ PATH: at('shims') }))).toHaveProperty('problem');
 });
 
 test.each([
   ['no `claude` on the PATH', {}],
   ['no program at CLAUDE_CODE_PATH=/nowhere/claude', { CLAUDE_CODE_PATH: '/nowhere/claude' }],
 ])('%s is reported with the fix', async (problem, env) => {
-  expect(await findProgram(claudeCode, settings(env))).toMatchObject({ problem, fixes: ['install Claude Code'] });
+  expect(await findAgentExecutable(claudeCode, settings(env))).toMatchObject({
+    problem,
+    fixes: ['install Claude Code'],
+  });
 });
 
 test('a folder or a file that is not executable is not taken for the program', async () => {
   mkdirSync(at('bin', 'claude'), { recursive: true });
-  expect(await findProgram(claudeCode, settings({ PATH: at('bin') }))).toHaveProperty('problem');
+  expect(await findAgentExecutable(claudeCode, settings({ PATH: at('bin') }))).toHaveProperty('problem');
   writeFileSync(at('plain'), '');
-  expect(await findProgram(claudeCode, settings({ CLAUDE_CODE_PATH: at('plain') }))).toHaveProperty('problem');
+  expect(await findAgentExecutable(claudeCode, settings({ CLAUDE_CODE_PATH: at('plain') }))).toHaveProperty('problem');
 });

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { prepareSession, savedSession } from '../../../../src/agents/executors/claude-code/session.ts';
+import { findClaudeSessionId, prepareSession } from '../../../../src/agents/executors/claude-code/session.ts';
 import { useFolder } from '../../support.ts';
 
 const folder = useFolder();
@@ -17,25 +17,25 @@ test('the session that was started last is continued, whatever folder it ran in'
   await prepareSession(folder.path, id);
   keep(`${id}.jsonl`);
   keep('99999999-2222-4333-8444-555555555555.jsonl');
-  expect(await savedSession(folder.path)).toBe(id);
+  expect(await findClaudeSessionId(folder.path)).toBe(id);
 });
 
 test('a session without a stored conversation is not continued', async () => {
-  expect(await savedSession(folder.path)).toBeNull();
-  expect(await savedSession(join(folder.path, 'nowhere'))).toBeNull();
+  expect(await findClaudeSessionId(folder.path)).toBeNull();
+  expect(await findClaudeSessionId(join(folder.path, 'nowhere'))).toBeNull();
   await prepareSession(folder.path, id);
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(await findClaudeSessionId(folder.path)).toBeNull();
 });
 
 test.each(['--settings', '../../x', `${id} --x`, ''])('an invalid session id is ignored: %j', async (text) => {
   writeFileSync(join(folder.path, 'id'), text);
   keep(`${text.replaceAll('/', '')}.jsonl`);
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(await findClaudeSessionId(folder.path)).toBeNull();
 });
 
 test('a link that an agent left in place of the id is not read, even if it leads to an endless file', async () => {
   symlinkSync('/dev/zero', join(folder.path, 'id'));
-  expect(await savedSession(folder.path)).toBeNull();
+  expect(await findClaudeSessionId(folder.path)).toBeNull();
 });
 
 test.each(['a file', 'a link'])('%s in place of the folder of conversations is replaced', async (what) => {

@@ -20,7 +20,7 @@ export interface Heard {
 
 export function hear(lines: readonly string[]): Heard {
   const transcript = new ClaudeTranscript('/clone');
-  return { transcript, events: lines.flatMap((line) => transcript.take(line, 'stdout')) };
+  return { transcript, events: lines.flatMap((line) => transcript.push(line, 'stdout')) };
 }
 
 export const ofType = <T extends ExecutorEvent['type']>(events: readonly ExecutorEvent[], type: T) =>

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
-import { MaxLine } from '../../../../src/base/lines.ts';
+import { maxLineLength } from '../../../../src/base/lines.ts';
 import { hear, ofType, recorded } from './support.ts';
 
 describe('a transcript of the real CLI gives', () => {
@@ -77,26 +77,32 @@ describe('a line counts as progress', () => {
 
   test('but not if it comes on stderr', () => {
     const transcript = new ClaudeTranscript('/clone');
-    expect(transcript.take('a warning', 'stderr')).toEqual([{ type: 'output', line: 'a warning', stream: 'stderr' }]);
+    expect(transcript.push('a warning', 'stderr')).toEqual([{ type: 'output', line: 'a warning', stream: 'stderr' }]);
     expect(transcript.madeProgress).toBe(false);
   });
 });
 
 describe('a line that the CLI prints in pieces', () => {
-  const long = 'x'.repeat(3 * MaxLine);
+  const long = 'x'.repeat(3 * maxLineLength);
   const line = JSON.stringify({ type: 'result', subtype: 'success', is_error: false, result: `${long}}` });
   const pieces = (length: number): readonly string[] =>
     Array.from({ length: Math.ceil(line.length / length) }, (_, i) => line.slice(i * length, (i + 1) * length));
 
-  test.each([MaxLine + 1, MaxLine + 40_000, line.length])('of %i characters is put together', (length) => {
+  test.each([maxLineLength + 1, maxLineLength + 40_000, line.length])('of %i characters is put together', (length) => {
     const { transcript } = hear(pieces(length));
     expect(transcript.result?.result).toBe(`${long}}`);
   });
 
   test('ends at its last brace, whatever braces its strings contain', () => {
-    const odd = { result: `${'\\"}{'.repeat(MaxLine)}`, errors: ['}', '"{'] };
+    const odd = { result: `${'\\"}{'.repeat(maxLineLength)}`, errors: ['}', '"{'] };
     const text = JSON.stringify({ type: 'result', subtype: 'success', is_error: false, ...odd });
-    for (const length of [MaxLine + 1, MaxLine + 2, MaxLine + 3, MaxLine + 4, MaxLine + 5]) {
+    for (const length of [
+      maxLineLength + 1,
+      maxLineLength + 2,
+      maxLineLength + 3,
+      maxLineLength + 4,
+      maxLineLength + 5,
+    ]) {
       const cut = Array.from({ length: Math.ceil(text.length / length) }, (_, i) =>
         text.slice(i * length, (i + 1) * length),
       );
@@ -107,18 +113,18 @@ describe('a line that the CLI prints in pieces', () => {
 
   test('is parsed only once, even if each piece ends with a brace', () => {
     const parse = vi.spyOn(JSON, 'parse');
-    hear(['{"a":"', ...Array.from({ length: 200 }, () => '}')].map((end) => end.padStart(MaxLine + 1, '{')));
+    hear(['{"a":"', ...Array.from({ length: 200 }, () => '}')].map((end) => end.padStart(maxLineLength + 1, '{')));
     expect(parse.mock.calls.length).toBeLessThanOrEqual(1);
     parse.mockRestore();
   });
 
   test('and does not finish is dropped, and the next lines are read', () => {
-    const { transcript } = hear([`{${'x'.repeat(MaxLine)}`, 'y', ...recorded('finished')]);
+    const { transcript } = hear([`{${'x'.repeat(maxLineLength)}`, 'y', ...recorded('finished')]);
     expect(transcript.result?.is_error).toBe(false);
   });
 
   test('without an end is given up, and the next lines are read', () => {
-    const endless = Array.from({ length: 300 }, () => `{${'x'.repeat(MaxLine)}`);
+    const endless = Array.from({ length: 300 }, () => `{${'x'.repeat(maxLineLength)}`);
     expect(hear(endless).transcript.result).toBeNull();
     expect(hear([...endless, 'y', ...recorded('finished')]).transcript.result?.is_error).toBe(false);
   });

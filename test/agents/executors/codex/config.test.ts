@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { argumentsFor } from '../../../../src/agents/executors/codex/command.ts';
-import { modelFor } from '../../../../src/agents/executors/codex/model.ts';
-import { tomlText } from '../../../../src/agents/executors/codex/toml.ts';
+import { buildCodexArgs } from '../../../../src/agents/executors/codex/command.ts';
+import { toCodexModel } from '../../../../src/agents/executors/codex/model.ts';
+import { stringifyToml } from '../../../../src/agents/executors/codex/toml.ts';
 
 test('settings are written as TOML, whatever text they have', () => {
   const text = 'a "quote"\nand \u007f and \ud800';
-  expect(tomlText({ text, list: ['a'], table: { 'a b': { on: true } } })).toBe(
+  expect(stringifyToml({ text, list: ['a'], table: { 'a b': { on: true } } })).toBe(
     ['text = "a \\"quote\\"\\nand \\u007f and \ufffd"', 'list = ["a"]', 'table = { "a b" = { "on" = true } }', ''].join(
       '\n',
     ),
@@ -21,10 +21,10 @@ test.each([
   ['eu.anthropic.claude-opus-5-6-v1:0', null],
   ['gpt-6.3-astra', 'gpt-6.3-astra'],
 ])('the model %s of a specialist is %s for Codex', (model, expected) => {
-  expect(modelFor(model)).toBe(expected);
+  expect(toCodexModel(model)).toBe(expected);
 });
 
 test('the prompt comes from standard input, and the folder is named for a resumed conversation too', () => {
-  expect(argumentsFor('/clone', null).slice(-3)).toEqual(['--cd', '/clone', '-']);
-  expect(argumentsFor('/clone', 'an-id').slice(-5)).toEqual(['--cd', '/clone', 'resume', 'an-id', '-']);
+  expect(buildCodexArgs('/clone', null).slice(-3)).toEqual(['--cd', '/clone', '-']);
+  expect(buildCodexArgs('/clone', 'an-id').slice(-5)).toEqual(['--cd', '/clone', 'resume', 'an-id', '-']);
 });

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { outcomeOf } from '../../../../src/agents/executors/codex/outcome.ts';
+import { toCodexOutcome } from '../../../../src/agents/executors/codex/outcome.ts';
 import { ResponsesApi as Dialect } from '../../../../src/agents/executors/codex/responses-api.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import type { KeyGate } from '../../../../src/agents/executors/gate/gate-server.ts';
-import { openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import type { ApiProxy } from '../../../../src/agents/executors/gate/gate-server.ts';
+import { startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
 import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
 import { noUsage } from '../../../../src/agents/executors/gate/usage.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
@@ -19,14 +19,14 @@ const bodyFor = (model: string) =>
     tools: [{ type: 'function', name: 'exec_command' }],
   });
 let api: ResponsesApi;
-let gate: KeyGate;
+let gate: ApiProxy;
 let dialect: Dialect;
 let events: ExecutorEvent[];
 
 async function open({ key = 'the key', baseUrl = `${api.url}/v1/`, limitUsd = 5, turns = 99 } = {}): Promise<void> {
   dialect = new Dialect();
   const meter = new Meter(limitUsd, (event) => events.push(event), false, turns);
-  gate = await openKeyGate({ login: { type: 'auth-token', key }, baseUrl, meter, dialect, watch: dialect.watch });
+  gate = await startApiProxy({ login: { type: 'auth-token', key }, baseUrl, meter, dialect, watch: dialect.watch });
 }
 
 beforeEach(async () => {
@@ -67,20 +67,25 @@ test('nothing else is let through', async () => {
 test('the last refusal is known until the next good answer', async () => {
   api.script = first([openAiRefusals.rateLimited(7), openAiRefusals.usageLimit(1_800_000_000)], api.script);
   await (await call()).text();
-  expect(dialect.refusal).toMatchObject({ status: 429, code: 'rate_limit_exceeded', retryAfterS: 7, resetsAtS: null });
+  expect(dialect.lastError).toMatchObject({
+    status: 429,
+    code: 'rate_limit_exceeded',
+    retryAfterSeconds: 7,
+    resetsAtSeconds: null,
+  });
   await (await call()).text();
-  expect(dialect.refusal).toMatchObject({ code: 'usage_limit_reached', resetsAtS: 1_800_000_000 });
+  expect(dialect.lastError).toMatchObject({ code: 'usage_limit_reached', resetsAtSeconds: 1_800_000_000 });
 });
 
 /** How a run of Codex ends after this answer of the API. */
 function endAfter(status: number, headers: Readonly<Record<string, string>>, text: string) {
   const read = new Dialect();
   read.watch({ status, headers, text });
-  read.listen('', { tell: () => {}, usageOf: () => noUsage, estimate: () => noUsage }).hear(Buffer.from(text));
-  return outcomeOf({
+  read.listen('', { report: () => {}, usageOf: () => noUsage, estimate: () => noUsage }).onChunk(Buffer.from(text));
+  return toCodexOutcome({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
-    transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasBegun: true },
-    ...{ log: null, refusal: read.refusal, stderrTail: [], isResumed: false, now: wallMs(1) },
+    transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasStarted: true },
+    ...{ log: null, refusal: read.lastError, stderrTail: [], isResumed: false, now: wallMs(1) },
     limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
     login: { type: 'api-key', key: 'the key', variable: 'CODEX_API_KEY' },
   });
@@ -128,7 +133,7 @@ test.each([
   await gate.close();
   await open({ key, baseUrl });
   expect((await call()).status).toBe(status);
-  expect(dialect.refusal).toMatchObject({ status, message: expect.stringMatching(message) });
+  expect(dialect.lastError).toMatchObject({ status, message: expect.stringMatching(message) });
 });
 
 test('a closed gate lets nothing through', async () => {

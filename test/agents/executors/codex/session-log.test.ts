@@ -15,7 +15,7 @@ const keep = (lines: readonly string[]): string => {
 test('each call of the model counts once, and a finished turn has no reason to fail', () => {
   const log = new SessionLog(keep(recorded('finished-session')));
   expect(log.update()).toBe(true);
-  expect(log).toMatchObject({ calls: 2, tokens: { input: 200, output: 40 }, reason: null, resetsAtS: null });
+  expect(log).toMatchObject({ calls: 2, tokens: { input: 200, output: 40 }, reason: null, resetsAtSeconds: null });
   expect(log.update()).toBe(false);
 });
 
@@ -25,7 +25,7 @@ test('the end of a plan has a reason and a time', () => {
   expect(log).toMatchObject({
     calls: 1,
     reason: { name: 'usage_limit_exceeded', status: null },
-    resetsAtS: 1_798_026_102,
+    resetsAtSeconds: 1_798_026_102,
   });
 });
 
@@ -37,8 +37,8 @@ test('a rejected login has its status', () => {
 
 test('a conversation that goes on tells only what is new, also if a line comes in two parts', () => {
   const file = keep(recorded('limit-midway-session'));
-  const log = SessionLog.continued(file);
-  expect(log).toMatchObject({ calls: 0, tokens: { input: 0, output: 0 }, reason: null, resetsAtS: null });
+  const log = SessionLog.resume(file);
+  expect(log).toMatchObject({ calls: 0, tokens: { input: 0, output: 0 }, reason: null, resetsAtSeconds: null });
   const line = recorded('finished-session').at(-2) ?? '';
   appendFileSync(file, line.slice(0, 100));
   log.update();

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { prepareSession, savedSession } from '../../../../src/agents/executors/codex/session.ts';
+import { findCodexSession, prepareSession } from '../../../../src/agents/executors/codex/session.ts';
 import { useFolder } from '../../support.ts';
 
 const folder = useFolder();
@@ -13,24 +13,24 @@ const save = (day: string, time: string, digit: number): void => {
 };
 
 test('the first conversation is the agent’s own, and later ones are those of its subagents', async () => {
-  expect(savedSession(folder.path)).toBeNull();
+  expect(findCodexSession(folder.path)).toBeNull();
   save('2026-12-24', '00-00-01', 2);
   save('2026-12-23', '23-59-59', 1);
-  expect(savedSession(folder.path)).toEqual({ id: id(1), file: expect.stringContaining(id(1)) });
+  expect(findCodexSession(folder.path)).toEqual({ id: id(1), file: expect.stringContaining(id(1)) });
 });
 
 test('a name that is no session is not continued', async () => {
   mkdirSync(join(folder.path, 'sessions'));
   writeFileSync(join(folder.path, 'sessions', 'rollout-2026-12-23T23-59-59---last.jsonl'), '');
-  expect(savedSession(folder.path)).toBeNull();
+  expect(findCodexSession(folder.path)).toBeNull();
 });
 
 test('a new session starts with an empty folder, and a resumed one keeps it', async () => {
   save('2026-12-23', '23-59-59', 1);
   await prepareSession(folder.path, true);
-  expect(savedSession(folder.path)).not.toBeNull();
+  expect(findCodexSession(folder.path)).not.toBeNull();
   await prepareSession(folder.path, false);
-  expect(savedSession(folder.path)).toBeNull();
+  expect(findCodexSession(folder.path)).toBeNull();
 });
 
 test('a link that an agent has left in its place is removed, not followed', async () => {
@@ -40,5 +40,5 @@ test('a link that an agent has left in its place is removed, not followed', asyn
   symlinkSync(outside, join(folder.path, 'sessions'));
   await prepareSession(folder.path, true);
   expect(existsSync(join(outside, 'a file'))).toBe(true);
-  expect(savedSession(folder.path)).toBeNull();
+  expect(findCodexSession(folder.path)).toBeNull();
 });

@@ -4,7 +4,7 @@ import { recorded } from './support.ts';
 
 function hear(lines: readonly string[]) {
   const transcript = new CodexTranscript('/clone');
-  const events = lines.flatMap((line) => transcript.take(line, 'stdout'));
+  const events = lines.flatMap((line) => transcript.push(line, 'stdout'));
   const texts = (type: 'progress' | 'output') =>
     events.flatMap((event) =>
       event.type === type ? [event.type === 'progress' ? event.text : (event as { line: string }).line] : [],
@@ -31,7 +31,7 @@ test('further tries to reach the API are shown, but are no progress', () => {
   expect(transcript.end).toEqual({ type: 'failed', said: expect.stringContaining('401 Unauthorized') });
   expect(progress[0]).toMatch(/^Reconnecting/);
   const [retry = ''] = recorded('rejected').filter((line) => line.includes('Reconnecting'));
-  transcript.take(retry, 'stdout');
+  transcript.push(retry, 'stdout');
   expect(transcript.madeProgress).toBe(false);
 });
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
-import { usageListener } from '../../../../src/agents/executors/gate/answer-usage.ts';
-import { usageOf } from '../../../../src/agents/executors/gate/api-usage.ts';
+import { createUsageObserver } from '../../../../src/agents/executors/gate/answer-usage.ts';
+import { priceApiUsage } from '../../../../src/agents/executors/gate/api-usage.ts';
 import { PriceList } from '../../../../src/agents/executors/gate/prices.ts';
 import type { Usage } from '../../../../src/agents/executors/gate/usage.ts';
 import { eventsOf, messageOf, sse } from '../../../support/messages-api/events.ts';
@@ -28,12 +28,12 @@ const estimated = estimate(mostOutput);
 /** The usage that is reported for an answer in these pieces. The last report is final. */
 function heard(contentType: string, pieces: Iterable<string | Buffer>): readonly Usage[] {
   const told: Usage[] = [];
-  const listener = usageListener(contentType, {
-    tell: (usage) => void told.push(usage),
-    usageOf: (name, told) => usageOf(prices, name, told),
+  const listener = createUsageObserver(contentType, {
+    report: (usage) => void told.push(usage),
+    usageOf: (name, told) => priceApiUsage(prices, name, told),
     estimate,
   });
-  for (const piece of pieces) listener.hear(typeof piece === 'string' ? Buffer.from(piece) : piece);
+  for (const piece of pieces) listener.onChunk(typeof piece === 'string' ? Buffer.from(piece) : piece);
   listener.end(mostOutput);
   return told;
 }

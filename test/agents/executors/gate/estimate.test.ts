@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { estimateOf } from '../../../../src/agents/executors/gate/estimate.ts';
+import { estimateCall } from '../../../../src/agents/executors/gate/estimate.ts';
 import { PriceList } from '../../../../src/agents/executors/gate/prices.ts';
 
 const prices = new PriceList();
-const asking = (asked: object) => estimateOf(Buffer.from(JSON.stringify(asked)), prices);
+const asking = (asked: object) => estimateCall(Buffer.from(JSON.stringify(asked)), prices);
 const asked = {
   model: 'claude-sonnet-5-5',
   max_tokens: 100_000,
@@ -12,14 +12,14 @@ const asked = {
 const inputTokens = Math.ceil(JSON.stringify(asked).length / 3);
 
 test('the estimate covers the whole request and all the output that it allows, at the prices of its model', () => {
-  const { most } = asking(asked);
-  expect(most).toMatchObject({ inputTokens, outputTokens: 100_000 });
-  expect(most.costUsd).toBeCloseTo((inputTokens * 2 + 100_000 * 10) / 1e6, 10);
+  const { worstCase } = asking(asked);
+  expect(worstCase).toMatchObject({ inputTokens, outputTokens: 100_000 });
+  expect(worstCase.costUsd).toBeCloseTo((inputTokens * 2 + 100_000 * 10) / 1e6, 10);
 });
 
 test('the fast mode and a region cost more', () => {
   const [usual, dear] = [asking(asked), asking({ ...asked, speed: 'fast', inference_geo: 'us' })];
-  expect(dear.most.costUsd / usual.most.costUsd).toBeCloseTo(2.2, 2);
+  expect(dear.worstCase.costUsd / usual.worstCase.costUsd).toBeCloseTo(2.2, 2);
 });
 
 test('an answer is priced by the model that it names, or by the one that was asked for', () => {
@@ -33,10 +33,10 @@ test('an answer is priced by the model that it names, or by the one that was ask
 });
 
 test('a stream is assumed to have written for as long as it was open, and a single answer to its end', () => {
-  expect(asking(asked).writtenIn(1_000)).toBe(100_000);
+  expect(asking(asked).maxTokensAfter(1_000)).toBe(100_000);
   const stream = asking({ ...asked, stream: true });
-  expect(stream.writtenIn(1_000)).toBe(250);
-  expect(stream.writtenIn(3_600_000)).toBe(100_000);
+  expect(stream.maxTokensAfter(1_000)).toBe(250);
+  expect(stream.maxTokensAfter(3_600_000)).toBe(100_000);
   expect(stream.usage(250)).toMatchObject({ outputTokens: 250 });
 });
 
@@ -45,7 +45,7 @@ test.each([
   ['has no valid model and length', Buffer.from('{"model":1,"max_tokens":"all"}')],
   ['is too long to be parsed', Buffer.from(`{"model":"claude-haiku-5-5","max_tokens":1,"x":"${'x'.repeat(2 ** 24)}"}`)],
 ])('a request that %s gets the highest estimate', (_, body) => {
-  const { most } = estimateOf(body, prices);
-  expect(most.outputTokens).toBe(128_000);
-  expect(most.costUsd).toBeGreaterThanOrEqual(16);
+  const { worstCase } = estimateCall(body, prices);
+  expect(worstCase.outputTokens).toBe(128_000);
+  expect(worstCase.costUsd).toBeGreaterThanOrEqual(16);
 });

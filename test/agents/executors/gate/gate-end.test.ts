@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import type { KeyGate } from '../../../../src/agents/executors/gate/gate-server.ts';
-import { openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import type { ApiProxy } from '../../../../src/agents/executors/gate/gate-server.ts';
+import { startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
 import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
 import { type LocalServer, listenLocally } from '../../../support/git-server.ts';
 import { eventsOf, messageOf, sse } from '../../../support/messages-api/events.ts';
@@ -19,7 +19,7 @@ const answer = messageOf(turn([says('done')], { usage: { input: 400, output: 20 
 const events = eventsOf(answer).map(sse);
 
 const servers: LocalServer[] = [];
-let gate: KeyGate;
+let gate: ApiProxy;
 let told: ExecutorEvent[] = [];
 let calls: ServerResponse[] = [];
 afterEach(() => Promise.all(servers.splice(0).map((one) => one.close())));
@@ -36,7 +36,7 @@ async function open({ limitUsd = 100, silenceMs = 60_000, closeMs = 100 } = {}):
   servers.push(api);
   const login = { type: 'api-key', key: 'a key' } as const;
   const meter = new Meter(limitUsd, (event) => told.push(event));
-  gate = await openKeyGate({ login, baseUrl: api.origin, meter, silenceMs, closeMs });
+  gate = await startApiProxy({ login, baseUrl: api.origin, meter, silenceMs, closeMs });
 }
 const ask = (more: object = {}, signal?: AbortSignal) =>
   fetch(`${gate.url}/v1/messages`, {

@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { afterEach, expect, test } from 'vitest';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import type { KeyGate } from '../../../../src/agents/executors/gate/gate-server.ts';
-import { openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import type { ApiProxy } from '../../../../src/agents/executors/gate/gate-server.ts';
+import { startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
 import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
 import { type LocalServer, listenLocally } from '../../../support/git-server.ts';
 import { eventsOf, messageOf, sse } from '../../../support/messages-api/events.ts';
@@ -20,7 +20,7 @@ const always: Script = () => dollar;
 const request = { model: 'claude-sonnet-5-5', max_tokens: 1, messages: [{ role: 'user', content: 'hi' }] };
 
 let api: MessagesApi | LocalServer;
-let gate: KeyGate;
+let gate: ApiProxy;
 let events: ExecutorEvent[] = [];
 afterEach(async () => {
   await gate.close();
@@ -35,7 +35,7 @@ async function open(script: Script, limitUsd: number | null = 100): Promise<Mess
 }
 async function openTo(baseUrl: string, limitUsd: number | null = 100): Promise<void> {
   events = [];
-  gate = await openKeyGate({ login, baseUrl, meter: new Meter(limitUsd, (event) => events.push(event)) });
+  gate = await startApiProxy({ login, baseUrl, meter: new Meter(limitUsd, (event) => events.push(event)) });
 }
 /** A gate to an API that gives this answer to each call. */
 async function openToRaw(contentType: string, answer: (response: ServerResponse) => Promise<void>): Promise<void> {

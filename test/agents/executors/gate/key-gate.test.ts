@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
-import type { KeyGate } from '../../../../src/agents/executors/gate/gate-server.ts';
-import { type Key, openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import type { ApiProxy } from '../../../../src/agents/executors/gate/gate-server.ts';
+import { type BilledLogin, startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
 import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
 import {
   conversation,
@@ -17,7 +17,7 @@ const key = 'sk-ant-secret';
 const login = { type: 'api-key', key } as const;
 const meter = new Meter(null, () => {});
 let api: MessagesApi;
-let gate: KeyGate;
+let gate: ApiProxy;
 afterEach(async () => {
   await gate.close();
   await api.close();
@@ -25,10 +25,10 @@ afterEach(async () => {
 
 async function open(
   script = conversation([turn([says('hello')])]),
-  login: Key = { type: 'api-key', key },
+  login: BilledLogin = { type: 'api-key', key },
 ): Promise<void> {
   api = await new MessagesApi(script, [key]).start();
-  gate = await openKeyGate({ login, baseUrl: `${api.url}/`, meter });
+  gate = await startApiProxy({ login, baseUrl: `${api.url}/`, meter });
 }
 const body = JSON.stringify({
   model: 'm',
@@ -115,7 +115,7 @@ test('an answer that the API breaks off is also broken off for the agent', async
 test('an API that cannot be reached is reported with its address', async () => {
   await open();
   await gate.close();
-  gate = await openKeyGate({ login, baseUrl: 'http://127.0.0.1:9', meter });
+  gate = await startApiProxy({ login, baseUrl: 'http://127.0.0.1:9', meter });
   const response = await post({ 'x-api-key': gate.pass });
   expect(response.status).toBe(502);
   expect(await response.text()).toContain('127.0.0.1:9 cannot be reached');
@@ -135,7 +135,7 @@ test('a closed gate accepts no calls', async () => {
   await open();
   await gate.close();
   await expect(post({ 'x-api-key': gate.pass })).rejects.toThrow();
-  gate = await openKeyGate({ login, baseUrl: api.url, meter });
+  gate = await startApiProxy({ login, baseUrl: api.url, meter });
 });
 
 test('the gate reports each answer of the API to its observer', async () => {
@@ -143,7 +143,7 @@ test('the gate reports each answer of the API to its observer', async () => {
   api = await new MessagesApi(first([rateLimited(77), noCredit()], conversation([turn([says('hello')])])), [
     key,
   ]).start();
-  gate = await openKeyGate({
+  gate = await startApiProxy({
     login,
     baseUrl: api.url,
     meter,

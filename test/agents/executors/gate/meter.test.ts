@@ -16,46 +16,46 @@ const failed = { type: 'failed', reason: 'it went wrong' };
 
 test('the meter adds up concurrent calls, each by its latest report', async () => {
   const { meter, last } = meterOf(10);
-  const [one, other] = [await meter.begin(0), await meter.begin(0)];
-  one.tell(usage(1));
-  other.tell(usage(2));
-  one.tell(usage(3));
+  const [one, other] = [await meter.startCall(0), await meter.startCall(0)];
+  one.report(usage(1));
+  other.report(usage(2));
+  one.report(usage(3));
   expect(last()).toEqual({ type: 'usage', inputTokens: 5_000, outputTokens: 500, costUsd: 5 });
 });
 
 test('the total never decreases, whatever a call reports', async () => {
   const { meter, last } = meterOf(10);
-  const call = await meter.begin(0);
-  call.tell(usage(2));
-  call.tell(usage(1));
+  const call = await meter.startCall(0);
+  call.report(usage(2));
+  call.report(usage(1));
   expect(last()).toMatchObject({ costUsd: 2 });
 });
 
 test('calls are refused once the reported cost reaches the limit, whatever the estimates are', async () => {
   const { meter } = meterOf(2);
-  const call = await meter.begin(100);
-  call.tell(usage(1.99));
-  expect(meter.refuse()).toBeNull();
-  call.tell(usage(2.5));
-  expect(meter.refuse()).toBe('the budget of $2.00 is spent ($2.50)');
+  const call = await meter.startCall(100);
+  call.report(usage(1.99));
+  expect(meter.checkLimits()).toBeNull();
+  call.report(usage(2.5));
+  expect(meter.checkLimits()).toBe('the budget of $2.00 is spent ($2.50)');
 });
 
 test('a failed run is blamed on the budget only if it was refused a call', async () => {
   const { meter } = meterOf(1);
-  (await meter.begin(0)).tell(usage(1));
-  expect(meter.check(failed)).toBe(failed);
-  const reason = meter.refuse();
-  expect(meter.check(failed)).toEqual({ type: 'failed', reason });
+  (await meter.startCall(0)).report(usage(1));
+  expect(meter.adjustOutcome(failed)).toBe(failed);
+  const reason = meter.checkLimits();
+  expect(meter.adjustOutcome(failed)).toEqual({ type: 'failed', reason });
   for (const outcome of [{ type: 'finished' }, { type: 'interrupted' }, { type: 'quota' }]) {
-    expect(meter.check(outcome)).toBe(outcome);
+    expect(meter.adjustOutcome(outcome)).toBe(outcome);
   }
 });
 
 test('on a plan, tokens are counted, but have no price and no limit', async () => {
   const { meter, last } = meterOf(null);
-  (await meter.begin(9)).tell(usage(1_000));
+  (await meter.startCall(9)).report(usage(1_000));
   expect(last()).toMatchObject({ inputTokens: 1_000_000, costUsd: null });
-  expect(meter.refuse()).toBeNull();
+  expect(meter.checkLimits()).toBeNull();
 });
 
 describe('costs at a guessed price', () => {
@@ -68,10 +68,10 @@ describe('costs at a guessed price', () => {
     ['cannot be talked away', 0, 1.2],
   ])('%s', async (_, factor, costUsd) => {
     const { meter, events, last } = meterOf(10, true);
-    (await meter.begin(0)).tell(guessed);
+    (await meter.startCall(0)).report(guessed);
     // Never more than in the end: reported costs do not fall.
     expect(last()).toMatchObject({ costUsd: 1.2 });
-    meter.correct(factor);
+    meter.setCorrection(factor);
     meter.settle();
     expect(last()).toMatchObject({ costUsd });
     expect(events).toHaveLength(2);
@@ -79,7 +79,7 @@ describe('costs at a guessed price', () => {
 
   test('count against the limit at once', async () => {
     const { meter } = meterOf(3, true);
-    (await meter.begin(0)).tell(guessed);
-    expect(meter.refuse()).toBe('the budget of $3.00 is spent ($3.00)');
+    (await meter.startCall(0)).report(guessed);
+    expect(meter.checkLimits()).toBe('the budget of $3.00 is spent ($3.00)');
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type OwnAccount, priceFactor } from '../../../../src/agents/executors/gate/own-account.ts';
+import { type CliUsageReport, priceCorrectionFactor } from '../../../../src/agents/executors/gate/own-account.ts';
 import { PriceList } from '../../../../src/agents/executors/gate/prices.ts';
 
 const used = {
@@ -9,7 +9,7 @@ const used = {
   cacheCreationInputTokens: 0,
   cacheCreationEphemeral1hInputTokens: 0,
 };
-const factor = (account: OwnAccount) => priceFactor(account, new PriceList());
+const factor = (account: CliUsageReport) => priceCorrectionFactor(account, new PriceList());
 
 test('Claude Code knows the price of a model that is new to the peer', () => {
   // The peer guesses $4.

@@ -27,7 +27,7 @@ test.each([
   ['claude-haiku-5-5', 0.5 + 2.5 + 0.625 + 0.05],
 ])('the price of a million tokens of each kind for %s', (model, usd) => {
   expect(prices.costOf(model, million)).toBeCloseTo(usd, 10);
-  expect(prices.knows(model)).toBe(true);
+  expect(prices.hasPrice(model)).toBe(true);
 });
 
 test('a short prompt for claude-haiku-5-5 costs a fifth', () => {
@@ -81,7 +81,7 @@ describe('a model without a known price', () => {
     });
     expect(own.costOf('our-model', million)).toBeCloseTo(1 + 2 + 1.25 + 0.1, 10);
     expect(own.costOf('claude-opus-5-6', million)).toBeCloseTo(3 + 4 + 3.75, 10);
-    expect(own.knows('our-model')).toBe(true);
+    expect(own.hasPrice('our-model')).toBe(true);
   });
 });
 

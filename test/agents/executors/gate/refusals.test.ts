@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { openKeyGate } from '../../../../src/agents/executors/gate/key-gate.ts';
+import { startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
 import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
-import { Refusals, refusalOf } from '../../../../src/agents/executors/gate/refusals.ts';
+import { detectRefusal, RefusalTracker } from '../../../../src/agents/executors/gate/refusals.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { type LocalServer, listenLocally } from '../../../support/git-server.ts';
 
@@ -10,7 +10,7 @@ const nextMonth = wallMs(Date.parse('2026-12-01T00:00:00Z'));
 const regain = 'You will regain access on 2026-12-01 at 00:00 UTC.';
 const error = (message: string, type = 'invalid_request_error') =>
   JSON.stringify({ type: 'error', error: { type, message }, request_id: 'req_1' });
-const said = (message: string, status = 400) => refusalOf({ status, headers: {}, text: error(message) }, now);
+const said = (message: string, status = 400) => detectRefusal({ status, headers: {}, text: error(message) }, now);
 
 describe('a refusal of this PC by the API is recognized', () => {
   test.each([
@@ -40,13 +40,15 @@ describe('a refusal of this PC by the API is recognized', () => {
       'anthropic-ratelimit-unified-status': 'rejected',
       'anthropic-ratelimit-unified-reset': '4102444800',
     };
-    expect(refusalOf({ status: 429, headers, text: '' }, now)).toEqual({ until: null });
+    expect(detectRefusal({ status: 429, headers, text: '' }, now)).toEqual({ until: null });
   });
 
   test('by some status codes alone, and by 403 only if the API itself sent it', () => {
     for (const status of [401, 402, 429]) expect(said('no', status)).toEqual({ until: null });
     expect(said('no', 403)).toEqual({ until: null });
-    expect(refusalOf({ status: 403, headers: {}, text: '<html>Sorry, you have been blocked</html>' }, now)).toBeNull();
+    expect(
+      detectRefusal({ status: 403, headers: {}, text: '<html>Sorry, you have been blocked</html>' }, now),
+    ).toBeNull();
   });
 });
 
@@ -63,28 +65,28 @@ describe('an error is not taken for a refusal', () => {
 
   test('if it is not in the format of the API', () => {
     const text = `You have reached your specified API usage limits. ${regain}`;
-    expect(refusalOf({ status: 400, headers: {}, text }, now)).toBeNull();
+    expect(detectRefusal({ status: 400, headers: {}, text }, now)).toBeNull();
   });
 });
 
 test('a key that was not pasted as a whole is one that the API refuses', async () => {
-  const refusals = new Refusals();
+  const refusals = new RefusalTracker();
   const login = { type: 'api-key', key: 'sk-ant-…' } as const;
   const meter = new Meter(5, () => {});
-  const gate = await openKeyGate({ login, baseUrl: 'http://127.0.0.1:9', meter, watch: refusals.watch });
+  const gate = await startApiProxy({ login, baseUrl: 'http://127.0.0.1:9', meter, watch: refusals.watch });
   const headers = { 'x-api-key': gate.pass };
   await (await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers, body: '{}' })).text();
   await gate.close();
   const why = { code: 'login-rejected', login: 'api-key', said: 'the key contains …' } as const;
-  expect(refusals.check({ type: 'quota', until: null, why })).toEqual({ type: 'quota', until: null, why });
+  expect(refusals.adjustOutcome({ type: 'quota', until: null, why })).toEqual({ type: 'quota', until: null, why });
 });
 
 describe('a run that fails while the API is out of service', () => {
   const failed = { type: 'failed', reason: 'tried 6 times' } as const;
   const outcomeOf = (...statuses: readonly number[]) => {
-    const refusals = new Refusals();
+    const refusals = new RefusalTracker();
     for (const status of statuses) refusals.watch({ status, headers: {}, text: '' });
-    return refusals.check(failed);
+    return refusals.adjustOutcome(failed);
   };
 
   test.each([502, 503, 529])('does not count, with the status %i', (status) => {
@@ -118,21 +120,21 @@ describe('an agent cannot stop its PC from taking tasks', () => {
       const [odd] = Object.keys(JSON.parse(Buffer.concat(chunks).toString())).filter((one) => one !== 'model');
       answer(odd === undefined ? 500 : 400, `${odd}: Extra inputs are not permitted`);
     });
-    const refusals = new Refusals();
+    const refusals = new RefusalTracker();
     const meter = new Meter(5, () => {});
     const login = { type: 'api-key', key: good } as const;
-    const gate = await openKeyGate({ login, baseUrl: api.origin, meter, watch: refusals.watch });
+    const gate = await startApiProxy({ login, baseUrl: api.origin, meter, watch: refusals.watch });
     const init = { method: 'POST', headers: headers(gate.pass), body: JSON.stringify(body) };
     await (await fetch(`${gate.url}/v1/messages`, init)).text();
     await gate.close();
-    return refusals.check(quota);
+    return refusals.adjustOutcome(quota);
   }
 
   test('when it makes the API hang up', async () => {
     api = await listenLocally(async (request) => void request.socket.destroy());
-    const refusals = new Refusals();
+    const refusals = new RefusalTracker();
     const login = { type: 'api-key', key: good } as const;
-    const gate = await openKeyGate({
+    const gate = await startApiProxy({
       login,
       baseUrl: api.origin,
       meter: new Meter(5, () => {}),
@@ -140,7 +142,7 @@ describe('an agent cannot stop its PC from taking tasks', () => {
     });
     await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers: { 'x-api-key': gate.pass }, body: '{}' });
     await gate.close();
-    expect(refusals.check({ type: 'failed', reason: 'no' })).toMatchObject({ type: 'failed' });
+    expect(refusals.adjustOutcome({ type: 'failed', reason: 'no' })).toMatchObject({ type: 'failed' });
   });
 
   test.each([

@@ -1,12 +1,12 @@
 import { setImmediate as soon } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type ModelCall, Turns } from '../../../../src/agents/executors/gate/turns.ts';
+import { BudgetQueue, type BudgetReservation } from '../../../../src/agents/executors/gate/turns.ts';
 
 /** Asks for a turn for each amount. `begun` has the turns that were given, by the amount's place. */
 function asked(leftUsd: () => number, amounts: readonly number[]) {
-  const turns = new Turns(leftUsd);
-  const begun = new Map<number, ModelCall>();
-  for (const [i, usd] of amounts.entries()) void turns.take(usd).then((turn) => begun.set(i, turn));
+  const turns = new BudgetQueue(leftUsd);
+  const begun = new Map<number, BudgetReservation>();
+  for (const [i, usd] of amounts.entries()) void turns.reserve(usd).then((turn) => begun.set(i, turn));
   const now = async (): Promise<readonly number[]> => {
     await soon();
     return [...begun.keys()];
@@ -24,7 +24,7 @@ test('calls begin together while the budget covers them, and the others follow i
 test('a call that turns out cheaper makes room before it ends', async () => {
   const { begun, now } = asked(() => 5, [5, 1]);
   expect(await now()).toEqual([0]);
-  begun.get(0)?.leave(4);
+  begun.get(0)?.update(4);
   expect(await now()).toEqual([0, 1]);
 });
 

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { requiresByName, requiresOf } from '../../../../src/agents/intake/classify/requires.ts';
-import { labelWords, words } from '../../../../src/agents/intake/classify/words.ts';
+import { explicitRequirements, inferRequirements } from '../../../../src/agents/intake/classify/requires.ts';
+import { keywords, labelKeywords } from '../../../../src/agents/intake/classify/words.ts';
 import { draftSchema } from '../../../../src/protocol/record.ts';
 
 const issuesSchema = z.array(
@@ -19,7 +19,7 @@ type Issue = z.infer<typeof issuesSchema>[number];
 
 const issuesIn = (file: string): readonly Issue[] =>
   issuesSchema.parse(parse(readFileSync(new URL(file, import.meta.url), 'utf8')));
-const requiredBy = ({ title, body }: Issue) => requiresOf({ title, text: body, labels: [] });
+const requiredBy = ({ title, body }: Issue) => inferRequirements({ title, text: body, labels: [] });
 
 it.each([
   ['issues.yaml', 0.9],
@@ -51,18 +51,18 @@ describe('labels', () => {
     ],
     [[], [], 'no label or keyword names a specialty'],
   ])('give specialties and a reason: %j', (labels, specialties, reason) => {
-    expect(requiresOf({ title: '', text: '', labels })).toEqual({ specialties, explicit: false, reason });
+    expect(inferRequirements({ title: '', text: '', labels })).toEqual({ specialties, explicit: false, reason });
   });
 
   it('win over the text', () => {
     const css = { title: 'The CSS of the button', text: 'Its layout.' };
-    expect(requiresOf({ ...css, labels: ['backend'] }).specialties).toEqual(['backend']);
-    expect(requiresOf({ ...css, labels: ['bug'] }).specialties).toEqual(['frontend']);
+    expect(inferRequirements({ ...css, labels: ['backend'] }).specialties).toEqual(['backend']);
+    expect(inferRequirements({ ...css, labels: ['bug'] }).specialties).toEqual(['frontend']);
   });
 });
 
 describe('words', () => {
-  const of = (title: string, text = '') => requiresOf({ title, text, labels: [] });
+  const of = (title: string, text = '') => inferRequirements({ title, text, labels: [] });
 
   it('are given as the reason, the strongest first', () => {
     expect(of('Buttons overlap', 'The layout breaks, the CSS is to blame.')).toEqual({
@@ -101,24 +101,24 @@ describe('words', () => {
   });
 
   it('are listed only once', () => {
-    const lists = Object.values(words).flatMap((byWeight) => Object.values(byWeight));
+    const lists = Object.values(keywords).flatMap((byWeight) => Object.values(byWeight));
     const all = lists.flatMap((list) => list.split(',').map((one) => one.trim().replaceAll(/\s+/g, ' ')));
     expect(all.filter((word, index) => all.indexOf(word) !== index)).toEqual([]);
-    for (const word of [...all, ...Object.values(labelWords)]) expect(word).toMatch(/^[a-z0-9 ,\n]+$/);
+    for (const word of [...all, ...Object.values(labelKeywords)]) expect(word).toMatch(/^[a-z0-9 ,\n]+$/);
   });
 
   it('of any text give a valid result', () => {
     const requires = draftSchema.shape.requires;
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.string(), fc.array(fc.string()), (title, text, labels) => {
-        const found = requiresOf({ title, text, labels });
+        const found = inferRequirements({ title, text, labels });
         expect(requires.parse(found)).toEqual(found);
-        expect(requiresOf({ title, text, labels })).toEqual(found);
+        expect(inferRequirements({ title, text, labels })).toEqual(found);
       }),
     );
   });
 });
 
 it('specialties that a person names are marked as explicit', () => {
-  expect(requiresByName(['testing'])).toMatchObject({ specialties: ['testing'], explicit: true });
+  expect(explicitRequirements(['testing'])).toMatchObject({ specialties: ['testing'], explicit: true });
 });

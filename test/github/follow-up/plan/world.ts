@@ -1,11 +1,11 @@
 import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../../src/github/follow-up/open-pull.ts';
-import { carryOut } from '../../../../src/github/follow-up/plan/loop.ts';
+import { runPlan } from '../../../../src/github/follow-up/plan/loop.ts';
 import {
   type ActionResult,
-  type Answers,
-  noMemory,
+  emptyPullCache,
   type PullAction,
-  type Question,
+  type PullQuery,
+  type PullQueryResults,
 } from '../../../../src/github/follow-up/plan/state.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/github/follow-up/pull-mesh.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
@@ -55,11 +55,11 @@ export class PullWorld {
     reviews: [],
     checks: [],
     decision: null,
-    askedReviewers: 0,
+    pendingReviewerCount: 0,
   };
   readonly #mayMerge: boolean;
   readonly #rerun = new Set<string>();
-  #record = { memory: noMemory };
+  #record = { memory: emptyPullCache };
   #lastId = 0;
 
   constructor(mayMerge: boolean) {
@@ -92,7 +92,7 @@ export class PullWorld {
   }
 
   check(state: PullCheck['state']): void {
-    const check = { name: 'test', state, url: null, job: this.#nextId(), run: null, says: '' };
+    const check = { name: 'test', state, url: null, job: this.#nextId(), run: null, outputText: '' };
     this.pull = { ...this.pull, checks: [check] };
   }
 
@@ -103,7 +103,7 @@ export class PullWorld {
   }
 
   restart(): void {
-    this.#record = { memory: noMemory };
+    this.#record = { memory: emptyPullCache };
   }
 
   /** The agent of the open task answers what its prompt had, and may push. */
@@ -124,20 +124,20 @@ export class PullWorld {
       pull: this.pull,
       own: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,
-      rules: { checks: new Set(['test']), areConversationsResolved: false },
+      rules: { checks: new Set(['test']), requiresResolvedThreads: false },
       queue: { type: 'none' },
       writers: new Set(['anna', 'mesh']),
-      seesAllChecks: true,
+      canReadAllChecks: true,
       areChecksTracked: true,
       isStopped: false,
       continuedAt: null,
       isFull: false,
       mayMerge: this.#mayMerge,
-      isOtherNext: false,
+      isAnotherPullNext: false,
     } as const;
     this.isResting = false;
     try {
-      this.isResting = await carryOut(snapshot, this.#record, wallMs(this.nowMs), {
+      this.isResting = await runPlan(snapshot, this.#record, wallMs(this.nowMs), {
         answer: async (question) => this.#unlessFault(() => this.#answer(question)),
         perform: async (action) => this.#unlessFault(() => this.#perform(action)),
       });
@@ -154,7 +154,7 @@ export class PullWorld {
     return result;
   }
 
-  #answer({ topic, checks }: Question): Answers[keyof Answers] {
+  #answer({ topic, checks }: PullQuery): PullQueryResults[keyof PullQueryResults] {
     if (topic === 'conversations') return { resolved: new Set(this.resolved), openCount: 0, mustBeResolved: false };
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];
   }

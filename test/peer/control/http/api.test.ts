@@ -5,12 +5,12 @@ import os from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type Extras, noExtras } from '../../../../src/peer/control/app.ts';
+import { type ControlAppDeps, stubControlDeps } from '../../../../src/peer/control/app.ts';
 import { routes } from '../../../../src/peer/control/http/routes.ts';
 import { openHttpApi } from '../../../../src/peer/control/http/server.ts';
-import { apiToken } from '../../../../src/peer/control/http/token.ts';
+import { loadApiToken } from '../../../../src/peer/control/http/token.ts';
 import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
-import { type HttpAddress, httpAddress, isLoopback } from '../../../../src/peer/home/address.ts';
+import { type HttpAddress, isLoopback, parseHttpAddress } from '../../../../src/peer/home/address.ts';
 import { assign, endAttempt, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../fake-service.ts';
@@ -58,7 +58,7 @@ describe('the API token', () => {
 
   it('is created once, in a file that only this user can read', async () => {
     const home = { apiToken: join(served.folder, 'api-token') };
-    const made = await Promise.all([apiToken(home), apiToken(home)]);
+    const made = await Promise.all([loadApiToken(home), loadApiToken(home)]);
     expect(made).toEqual([made[0], made[0]]);
     expect(made[0]).toMatch(/^[\w-]{43}$/);
     expect(readFileSync(home.apiToken, 'utf8').trim()).toBe(made[0]);
@@ -68,17 +68,20 @@ describe('the API token', () => {
   it('is rejected with the fix if its file is empty', async () => {
     const home = { apiToken: join(served.folder, 'api-token') };
     writeFileSync(home.apiToken, '\n');
-    await expect(apiToken(home)).rejects.toMatchObject({ name: 'HomeError', message: /delete it to get a new one$/ });
+    await expect(loadApiToken(home)).rejects.toMatchObject({
+      name: 'HomeError',
+      message: /delete it to get a new one$/,
+    });
   });
 
   it('can be given by PEER_API_TOKEN, and is then not kept', async () => {
     const home = { apiToken: join(served.folder, 'api-token') };
-    expect(await apiToken(home, { PEER_API_TOKEN: token })).toBe(token);
-    await expect(apiToken(home, { PEER_API_TOKEN: 'short' })).rejects.toMatchObject({
+    expect(await loadApiToken(home, { PEER_API_TOKEN: token })).toBe(token);
+    await expect(loadApiToken(home, { PEER_API_TOKEN: 'short' })).rejects.toMatchObject({
       message: /^PEER_API_TOKEN must/,
     });
     expect(existsSync(home.apiToken)).toBe(false);
-    expect(await apiToken(home, { PEER_API_TOKEN: '' })).toMatch(/^[\w-]{43}$/);
+    expect(await loadApiToken(home, { PEER_API_TOKEN: '' })).toMatch(/^[\w-]{43}$/);
   });
 });
 
@@ -147,8 +150,8 @@ it('who stops a peer that is about to start again is heard', async () => {
 
 it('an internal error returns 500 without details, and is explained by one line in the log', async () => {
   const lines: (readonly unknown[])[] = [];
-  const log: Extras['log'] = (...line) => void lines.push(line);
-  await using peer = await Served.start(service, { extras: { ...noExtras, log } });
+  const log: ControlAppDeps['log'] = (...line) => void lines.push(line);
+  await using peer = await Served.start(service, { extras: { ...stubControlDeps, log } });
   service.reply = () => {
     throw new TypeError('x is undefined');
   };
@@ -198,7 +201,7 @@ describe('request limits', () => {
 
   it('allow requests again after a while', () => {
     const allowance = new TokenBucket(10, 2);
-    expect([0, 0, 0, 50, 100, 100].map((at) => allowance.takes(at))).toEqual([true, true, false, false, true, false]);
+    expect([0, 0, 0, 50, 100, 100].map((at) => allowance.tryTake(at))).toEqual([true, true, false, false, true, false]);
   });
 
   it('refuse a body of more than 1 MiB', async () => {
@@ -218,7 +221,7 @@ describe('the address of the HTTP API', () => {
       (bad): [string, null] => [bad, null],
     ),
   ])('is read from %j as %j', (said, address) => {
-    expect(httpAddress(said)).toEqual(address);
+    expect(parseHttpAddress(said)).toEqual(address);
   });
 
   it.each([

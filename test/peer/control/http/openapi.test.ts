@@ -2,10 +2,10 @@ import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import addFormats from 'ajv-formats';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { noExtras } from '../../../../src/peer/control/app.ts';
-import { openApi } from '../../../../src/peer/control/http/openapi.ts';
+import { stubControlDeps } from '../../../../src/peer/control/app.ts';
+import { buildOpenApiDocument } from '../../../../src/peer/control/http/openapi.ts';
 import { routes } from '../../../../src/peer/control/http/routes.ts';
-import { notWatching } from '../../../../src/peer/control/watches.ts';
+import { stubWatchService } from '../../../../src/peer/control/watches.ts';
 import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
@@ -25,9 +25,9 @@ beforeAll(async () => {
   service.watched = [{ key: watchKeyOf(someWatch), watch: someWatch, poller, isOurs: false }];
   served = await Served.start(service, {
     extras: {
-      ...noExtras,
+      ...stubControlDeps,
       draft: async ({ prompt = 'an issue' }) => ({ draft: { ...draft, prompt }, notes: ['a note'] }),
-      watching: { ...notWatching, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
+      watching: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
     },
   });
 });
@@ -50,7 +50,7 @@ interface Operation {
 }
 type Content = Readonly<Record<string, { readonly schema: Schema }>>;
 
-const document = JSON.parse(JSON.stringify(openApi('1.0.0'))) as {
+const document = JSON.parse(JSON.stringify(buildOpenApiDocument('1.0.0'))) as {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };

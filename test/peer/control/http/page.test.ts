@@ -1,23 +1,23 @@
 import { expect, it } from 'vitest';
-import { SignIns } from '../../../../src/peer/control/http/page/sign-in.ts';
+import { PageAuthenticator } from '../../../../src/peer/control/http/page/sign-in.ts';
 import { FakeService } from '../fake-service.ts';
 import { Served } from './served.ts';
 
 it('a link signs in once, and only for ten minutes', () => {
-  const signIns = new SignIns('a secret token');
-  const [first, second] = [signIns.newCode(0), signIns.newCode(0)];
-  expect(signIns.accepts(first, 599_000)).toBe(true);
-  expect(signIns.accepts(first, 599_000)).toBe(false);
-  expect(signIns.accepts(second, 600_000)).toBe(false);
-  expect(signIns.accepts('', 0)).toBe(false);
+  const signIns = new PageAuthenticator('a secret token');
+  const [first, second] = [signIns.createCode(0), signIns.createCode(0)];
+  expect(signIns.redeemCode(first, 599_000)).toBe(true);
+  expect(signIns.redeemCode(first, 599_000)).toBe(false);
+  expect(signIns.redeemCode(second, 600_000)).toBe(false);
+  expect(signIns.redeemCode('', 0)).toBe(false);
 });
 
 it('what a signed-in device keeps does not reveal the token, and ends with it', () => {
-  const { session } = new SignIns('a secret token');
+  const { session } = new PageAuthenticator('a secret token');
   expect(session).not.toContain('secret');
-  expect(new SignIns('a secret token').isSignedIn(session)).toBe(true);
-  expect(new SignIns('another token').isSignedIn(session)).toBe(false);
-  expect(new SignIns('a secret token').isSignedIn(undefined)).toBe(false);
+  expect(new PageAuthenticator('a secret token').isSignedIn(session)).toBe(true);
+  expect(new PageAuthenticator('another token').isSignedIn(session)).toBe(false);
+  expect(new PageAuthenticator('a secret token').isSignedIn(undefined)).toBe(false);
 });
 
 it.each([

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Extras } from '../../../../src/peer/control/app.ts';
+import type { ControlAppDeps } from '../../../../src/peer/control/app.ts';
 import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
@@ -13,7 +13,7 @@ const manyRequests = (): TokenBucket => new TokenBucket(1_000_000, 1_000_000);
 const unlimited = (): HttpRateLimiters => ({ withToken: manyRequests(), withoutToken: manyRequests() });
 
 interface ServedOptions {
-  readonly extras?: Extras;
+  readonly extras?: ControlAppDeps;
   readonly onStop?: () => void;
   readonly allowances?: HttpRateLimiters;
 }
@@ -38,7 +38,7 @@ export class Served implements AsyncDisposable {
     service: FakeService,
     { extras, onStop = () => {}, allowances = unlimited() }: ServedOptions = {},
   ): Promise<Served> {
-    const api = await openHttpApi({ address: { host: '127.0.0.1', port: 0 }, token, allowances });
+    const api = await openHttpApi({ address: { host: '127.0.0.1', port: 0 }, token, rateLimiters: allowances });
     const folder = mkdtempSync(join(tmpdir(), 'http-'));
     const control = await serveControl(service, join(folder, 'socket'), onStop, extras);
     api.serve(control.fetch);
@@ -51,7 +51,7 @@ export class Served implements AsyncDisposable {
 
   /** What a link to the page contains. */
   signInCode(): string {
-    return new URL(this.#api.signInPath(), this.url).searchParams.get('code') ?? '';
+    return new URL(this.#api.createSignInPath(), this.url).searchParams.get('code') ?? '';
   }
 
   /** Sends the token, unless `headers` contain another authorization. */

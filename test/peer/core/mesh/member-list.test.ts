@@ -1,26 +1,31 @@
 import { expect, it } from 'vitest';
-import { listOf, type MemberList, merged, removalsOf } from '../../../../src/peer/core/mesh/member-list.ts';
+import {
+  createMemberList,
+  type MemberList,
+  mergeMemberLists,
+  removalHashesOf,
+} from '../../../../src/peer/core/mesh/member-list.ts';
 import { type Member, signKey, signMember } from '../../../../src/protocol/mesh/member.ts';
 import { type PeerId, wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const peers = ['ada', 'bea', 'cid', 'dan', 'eva'] as unknown as readonly PeerId[];
 const [ada, bea, cid, dan, eva] = peers as readonly [PeerId, PeerId, PeerId, PeerId, PeerId];
 const sign = () => new Uint8Array(64);
-const open = listOf({ key: new Uint8Array(32), change: null }, []);
+const open = createMemberList({ key: new Uint8Array(32), change: null }, []);
 
 /** Said at the time `count`. */
 const entry = (peer: PeerId, isMember: boolean, by: PeerId, count: number, known = open): Member =>
   signMember(
-    { peer, name: peer, isMember, edit: { count, by }, at: wallMs(count), overrides: removalsOf(known, peer) },
+    { peer, name: peer, isMember, edit: { count, by }, at: wallMs(count), overrides: removalHashesOf(known, peer) },
     sign,
   );
 
 /** With the key that `by` has made. */
 const roll = (by: PeerId, count: number, ...entries: readonly Member[]): MemberList =>
-  listOf(signKey(new Uint8Array(32).fill(count), { count, by }, sign), entries);
+  createMemberList(signKey(new Uint8Array(32).fill(count), { count, by }, sign), entries);
 
 const bothWays = (a: MemberList, b: MemberList): readonly string[] => [
-  ...new Set([merged(a, b), merged(b, a)].map(textOf)),
+  ...new Set([mergeMemberLists(a, b), mergeMemberLists(b, a)].map(textOf)),
 ];
 
 function textOf({ key: { change }, members }: MemberList): string {
@@ -33,7 +38,7 @@ const withoutDan = roll(ada, 2, ...all, entry(dan, false, ada, 2));
 
 it('a removed PC cannot come back by what it has said to a member that was off', () => {
   const misled = roll(ada, 1, ...all, entry(eva, true, dan, 8), entry(dan, true, eva, 9, withoutDan));
-  for (const both of [merged(misled, withoutDan), merged(withoutDan, misled)])
+  for (const both of [mergeMemberLists(misled, withoutDan), mergeMemberLists(withoutDan, misled)])
     expect(textOf(both)).toBe('+ada +bea +cid -dan 2ada');
 });
 
@@ -42,7 +47,7 @@ it('a member that has stayed with a removed PC brings along neither its key nor 
   expect(bothWays(withoutDan, misled)).toEqual(['+ada +bea +cid -dan 2ada']);
   // Somebody new was invited meanwhile, and has changed the key.
   const since = roll(eva, 9, ...all, entry(eva, true, bea, 8));
-  expect(merged(withoutDan, since).key).toBe(since.key);
+  expect(mergeMemberLists(withoutDan, since).key).toBe(since.key);
 });
 
 it('a removal wins over a later key, and over an admission that did not know of it', () => {
@@ -67,17 +72,17 @@ it('a PC stays whose inviter an older version has removed, also once the other s
   const known = [ada, bea].map((peer) => entry(peer, true, ada, 1));
   // That version kept one entry for each PC, so the admission of dan is gone.
   const older = roll(ada, 3, ...known, entry(eva, true, dan, 2), entry(dan, false, ada, 3));
-  const wasOff = merged(roll(ada, 1, ...known), older);
-  expect(textOf(merged(older, wasOff))).toContain('+eva');
+  const wasOff = mergeMemberLists(roll(ada, 1, ...known), older);
+  expect(textOf(mergeMemberLists(older, wasOff))).toContain('+eva');
 });
 
 it('of two removals at the same time, both count, and one key remains', () => {
   const withoutCid = roll(bea, 2, ...all.filter(({ body }) => body.peer !== cid), entry(cid, false, bea, 2));
-  for (const both of [merged(withoutCid, withoutDan), merged(withoutDan, withoutCid)])
+  for (const both of [mergeMemberLists(withoutCid, withoutDan), mergeMemberLists(withoutDan, withoutCid)])
     expect(textOf(both)).toBe('+ada +bea -cid -dan 2bea');
 });
 
 it('nothing new changes nothing', () => {
-  expect(merged(withoutDan, roll(ada, 1, ...all))).toBe(withoutDan);
-  expect(merged(open, open)).toBe(open);
+  expect(mergeMemberLists(withoutDan, roll(ada, 1, ...all))).toBe(withoutDan);
+  expect(mergeMemberLists(open, open)).toBe(open);
 });

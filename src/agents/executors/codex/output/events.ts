@@ -4,27 +4,27 @@ import { z } from 'zod';
 const itemSchema = z.object({
   id: z.string().max(200),
   type: z.string(),
-  /** Of `agent_message` and `reasoning`. */
+  /** Set for `agent_message` and `reasoning` items. */
   text: z.string().optional(),
-  /** Of `error`: a warning. */
+  /** Set for `error` items, which are only warnings. */
   message: z.string().optional(),
   status: z.string().optional(),
-  /** Of `command_execution`. */
+  /** Set for `command_execution` items. */
   command: z.string().optional(),
   aggregated_output: z.string().optional(),
   exit_code: z.int().nullish(),
-  /** Of `file_change`. */
+  /** Set for `file_change` items. */
   changes: z
     .array(z.object({ path: z.string(), kind: z.string() }))
     .max(10_000)
     .optional(),
-  /** Of `mcp_tool_call`. */
+  /** Set for `mcp_tool_call` items. */
   server: z.string().optional(),
   tool: z.unknown().optional(),
-  /** Of `web_search`. */
+  /** Set for `web_search` items. */
   query: z.string().optional(),
 });
-export type Item = z.infer<typeof itemSchema>;
+export type CodexItem = z.infer<typeof itemSchema>;
 
 const eventSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('thread.started'), thread_id: z.string().max(100) }),
@@ -32,10 +32,10 @@ const eventSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('turn.failed'), error: z.object({ message: z.string() }) }),
   z.object({ type: z.literal('item.started'), item: itemSchema }),
   z.object({ type: z.literal('item.completed'), item: itemSchema }),
-  /** The CLI tries again, or gives up: `turn.failed` then repeats the message. */
+  /** After this error, the CLI either retries or gives up. If it gives up, `turn.failed` repeats the message. */
   z.object({ type: z.literal('error'), message: z.string() }),
 ]);
 export type CodexEvent = z.infer<typeof eventSchema>;
 
-/** Parses a line's JSON; null if it is not an event that the peer uses. */
+/** Validates a parsed line. Returns null if it is not an event that the peer uses. */
 export const parseEvent = (json: unknown): CodexEvent | null => eventSchema.safeParse(json).data ?? null;

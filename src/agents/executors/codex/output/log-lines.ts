@@ -1,8 +1,8 @@
-import { resultLines, shortPath } from '../../cli/output.ts';
-import type { CodexEvent, Item } from './events.ts';
+import { formatResultLines, shortPath } from '../../cli/output.ts';
+import type { CodexEvent, CodexItem } from './events.ts';
 
-/** Formats an event for people: the model's text, each command with its output, and each changed file. */
-export function logLines(event: CodexEvent, cwd: string): readonly string[] {
+/** Formats an event for the attempt's log: the model's text, each command with its output, and each changed file. */
+export function formatCodexEvent(event: CodexEvent, cwd: string): readonly string[] {
   switch (event.type) {
     case 'thread.started':
       return [`session ${event.thread_id}`];
@@ -13,13 +13,13 @@ export function logLines(event: CodexEvent, cwd: string): readonly string[] {
     case 'error':
       return [event.message];
     case 'item.started':
-      return event.item.type === 'command_execution' ? [`> ${inWordsOf(event.item, cwd)}`] : [];
+      return event.item.type === 'command_execution' ? [`> ${describeItem(event.item, cwd)}`] : [];
     case 'item.completed':
-      return completedLines(event.item, cwd);
+      return formatCompletedItem(event.item, cwd);
   }
 }
 
-function completedLines(item: Item, cwd: string): readonly string[] {
+function formatCompletedItem(item: CodexItem, cwd: string): readonly string[] {
   switch (item.type) {
     case 'agent_message':
       return (item.text ?? '').split('\n');
@@ -29,19 +29,19 @@ function completedLines(item: Item, cwd: string): readonly string[] {
       return [item.message ?? ''];
     case 'command_execution':
       return [
-        ...resultLines(item.aggregated_output ?? ''),
+        ...formatResultLines(item.aggregated_output ?? ''),
         ...(item.exit_code ? [`  (exit code ${item.exit_code})`] : []),
       ];
     default:
-      return [`> ${inWordsOf(item, cwd)}`];
+      return [`> ${describeItem(item, cwd)}`];
   }
 }
 
-/** Describes what a tool does: its command, files or query. */
-export function inWordsOf(item: Item, cwd: string): string {
+/** Describes a tool call by its command, files or query. */
+export function describeItem(item: CodexItem, cwd: string): string {
   switch (item.type) {
     case 'command_execution':
-      return commandIn(item.command ?? '');
+      return unwrapShellCommand(item.command ?? '');
     case 'file_change':
       return (item.changes ?? []).map(({ path, kind }) => `${kind} ${shortPath(path, cwd)}`).join(', ');
     case 'mcp_tool_call':
@@ -53,8 +53,8 @@ export function inWordsOf(item: Item, cwd: string): string {
   }
 }
 
-/** The CLI shows the shell that it starts: `/bin/bash -lc 'npm test'`. */
-function commandIn(command: string): string {
+/** Strips the shell wrapper that the CLI reports: `/bin/bash -lc 'npm test'` becomes `npm test`. */
+function unwrapShellCommand(command: string): string {
   const [, quoted, plain] = /^\S*sh -l?c (?:'((?:[^']|'"'"')*)'|(\S+))$/s.exec(command) ?? [];
   return quoted?.replaceAll(`'"'"'`, "'") ?? plain ?? command;
 }

@@ -1,47 +1,47 @@
 import { firstLine } from '../../../../base/lines.ts';
 import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
-import { JsonLines } from '../../cli/json-lines.ts';
-import { denied, maxProgress, output, progress } from '../../cli/output.ts';
+import { JsonLineReader } from '../../cli/json-lines.ts';
+import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
-import { type CodexEvent, type Item, parseEvent } from './events.ts';
-import { inWordsOf, logLines } from './log-lines.ts';
+import { type CodexEvent, type CodexItem, parseEvent } from './events.ts';
+import { describeItem, formatCodexEvent } from './log-lines.ts';
 
-/** How the CLI says that its turn has ended. */
+/** The end of a turn, as the CLI reports it. `said` is the error message. */
 export type TurnEnd = { readonly type: 'completed' } | { readonly type: 'failed'; readonly said: string };
 
-/** Reads the output of one CLI run. It turns lines into events for the peer and keeps what determines the outcome. */
+/** Parses the output of one CLI run into executor events, and tracks the state that determines the outcome. */
 export class CodexTranscript {
-  /** Whether the conversation has begun, or goes on. */
-  hasBegun = false;
+  /** Whether the CLI has started or resumed the conversation. */
+  hasStarted = false;
   end: TurnEnd | null = null;
   lastMessage: string | null = null;
-  /** Whether the last line was real progress by the model or a tool, and not only another try to reach the API. */
+  /** Whether the last line showed real progress by the model or a tool. API retries do not count. */
   madeProgress = true;
   readonly #cwd: string;
-  readonly #lines = new JsonLines();
+  readonly #lines = new JsonLineReader();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
   }
 
-  take(piece: string, stream: OutputStream): readonly ExecutorEvent[] {
+  push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
-    const read = this.#lines.take(piece, stream);
-    if ('events' in read) {
-      this.madeProgress = read.isIncomplete;
-      return read.events;
+    const parsed = this.#lines.push(chunk, stream);
+    if ('events' in parsed) {
+      this.madeProgress = parsed.isIncomplete;
+      return parsed.events;
     }
-    const event = parseEvent(read.json);
+    const event = parseEvent(parsed.json);
     if (event === null) return [];
     this.madeProgress = event.type !== 'error';
-    const lines = logLines(event, this.#cwd).map((line) => output(line, stream));
-    return [...lines, ...this.#on(event)];
+    const lines = formatCodexEvent(event, this.#cwd).map((line) => outputEvent(line, stream));
+    return [...lines, ...this.#onEvent(event)];
   }
 
-  #on(event: CodexEvent): readonly ExecutorEvent[] {
+  #onEvent(event: CodexEvent): readonly ExecutorEvent[] {
     switch (event.type) {
       case 'thread.started':
-        this.hasBegun = true;
+        this.hasStarted = true;
         return [];
       case 'turn.completed':
         this.end = { type: 'completed' };
@@ -50,22 +50,23 @@ export class CodexTranscript {
         this.end = { type: 'failed', said: event.error.message };
         return [];
       case 'error':
-        return briefly(event.message);
+        return firstLineAsProgress(event.message);
       case 'item.started':
-        return briefly(inWordsOf(event.item, this.#cwd));
+        return firstLineAsProgress(describeItem(event.item, this.#cwd));
       case 'item.completed':
         return this.#onCompleted(event.item);
     }
   }
 
-  #onCompleted(item: Item): readonly ExecutorEvent[] {
+  #onCompleted(item: CodexItem): readonly ExecutorEvent[] {
     if (item.type === 'agent_message') {
       this.lastMessage = item.text ?? null;
-      return briefly(item.text ?? '');
+      return firstLineAsProgress(item.text ?? '');
     }
     if (item.status !== 'declined') return [];
-    return [denied(item.type, inWordsOf(item, this.#cwd))];
+    return [deniedEvent(item.type, describeItem(item, this.#cwd))];
   }
 }
 
-const briefly = (text: string): readonly ExecutorEvent[] => progress(firstLine(text, maxProgress));
+const firstLineAsProgress = (text: string): readonly ExecutorEvent[] =>
+  progressEvents(firstLine(text, maxProgressLength));

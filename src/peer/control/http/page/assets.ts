@@ -1,5 +1,5 @@
-/** The page works without any other file, so that a second screen keeps working while the program is replaced. */
-export const style = `
+/** The page's CSS. Assets are inlined, so that an open page keeps working while issue-mesh is updated. */
+export const pageStyle = `
 :root { color-scheme: light dark; --dim: #6b7280; --line: #8883; --act: #c62828; --warn: #9a6700; --good: #1a7f37 }
 @media (prefers-color-scheme: dark) { :root { --dim: #9aa3af; --act: #ff7b72; --warn: #e3b341; --good: #56d364 } }
 * { box-sizing: border-box }
@@ -20,10 +20,10 @@ button { font: inherit; padding: .5rem 1rem }
 `;
 
 /**
- * Loads the list again after each event, and at least every 10 s. A phone that has slept may have a dead connection that
- * never says so. It connects anew when somebody looks at the page, or after a longer silence.
+ * The page's script. Reloads the list after each event, and at least every 10 s. A phone that wakes from sleep may hold
+ * a silently dead connection, so the script reconnects when the page becomes visible or the stream times out.
  */
-export const script = `
+export const pageScript = `
 const main = document.querySelector('main');
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 const lose = () => document.body.classList.add('away');

@@ -4,44 +4,48 @@ import { getCookie, setCookie } from 'hono/cookie';
 import type { StatusJson } from '../../json.ts';
 import type { RequestHandler } from '../../server.ts';
 import type { TokenBucket } from '../token-bucket.ts';
-import type { SignIns } from './sign-in.ts';
-import { page, signInPage, statusView } from './view.ts';
+import type { PageAuthenticator } from './sign-in.ts';
+import { renderSignInPage, renderStatus, renderStatusPage } from './view.ts';
 
 const cookieName = 'issue-mesh';
 const sessionSeconds = 90 * 24 * 3_600;
 
-export interface PageParts {
-  readonly signIns: SignIns;
+export interface StatusPageDeps {
+  readonly signIns: PageAuthenticator;
   readonly control: Promise<RequestHandler>;
-  /** For requests of people who are not signed in. */
-  readonly strangers: TokenBucket;
+  /** Rate limiter for clients that are not signed in. */
+  readonly anonymousLimiter: TokenBucket;
 }
 
-/** A read-only page with the state of the mesh, for phones and second screens. */
-export function addPage(app: Hono, { signIns, control, strangers }: PageParts): void {
-  const ask = async (path: string, signal?: AbortSignal): Promise<Response> =>
+/** Adds the routes of the read-only status page, which is meant for phones and second screens. */
+export function addStatusPageRoutes(app: Hono, { signIns, control, anonymousLimiter }: StatusPageDeps): void {
+  const callControlApi = async (path: string, signal?: AbortSignal): Promise<Response> =>
     (await control)(new Request(`http://peer${path}`, signal && { signal }));
-  const status = async (): Promise<StatusJson> => (await ask('/api/cluster/status')).json() as Promise<StatusJson>;
+  const fetchStatus = async (): Promise<StatusJson> =>
+    (await callControlApi('/api/cluster/status')).json() as Promise<StatusJson>;
   const isSignedIn = (c: Context): boolean => signIns.isSignedIn(getCookie(c, cookieName));
-  const refused = (c: Context): Response | null => {
+  const rejectIfSignedOut = (c: Context): Response | null => {
     if (isSignedIn(c)) return null;
-    return strangers.takes(performance.now()) ? c.text('sign in first', 401) : c.text('try again in a second', 429);
+    return anonymousLimiter.tryTake(performance.now())
+      ? c.text('sign in first', 401)
+      : c.text('try again in a second', 429);
   };
 
   app.get('/', async (c) => {
-    const answer = refused(c);
-    if (answer?.status === 429) return answer;
-    const nonce = secured(c);
-    if (answer === null) return c.html(page(await status(), Date.now(), nonce));
-    return c.html(signInPage(c.req.query('code') ?? '', nonce), c.req.query('code') === undefined ? 401 : 200);
+    const rejection = rejectIfSignedOut(c);
+    if (rejection?.status === 429) return rejection;
+    const nonce = setSecurityHeaders(c);
+    if (rejection === null) return c.html(renderStatusPage(await fetchStatus(), Date.now(), nonce));
+    return c.html(renderSignInPage(c.req.query('code') ?? '', nonce), c.req.query('code') === undefined ? 401 : 200);
   });
   app.post('/sign-in', async (c) => {
-    // The link of a chat or mail is often used again, and browsers do not send the cookie with the first request.
+    // A used link is often reopened from a chat or mail. Browsers omit the `SameSite` cookie on that first request, so
+    // the user may already be signed in.
     if (isSignedIn(c)) return c.redirect('/', 303);
-    if (!strangers.takes(performance.now())) return c.text('try again in a second', 429);
+    if (!anonymousLimiter.tryTake(performance.now())) return c.text('try again in a second', 429);
     const code = (await c.req.parseBody().catch(() => ({ code: '' }))).code;
-    if (typeof code !== 'string' || !signIns.accepts(code, Date.now())) {
-      return c.html(signInPage('', secured(c)), 401);
+    if (typeof code !== 'string' || !signIns.redeemCode(code, Date.now())) {
+      return c.html(renderSignInPage('', setSecurityHeaders(c)), 401);
     }
     setCookie(c, cookieName, signIns.session, {
       httpOnly: true,
@@ -51,12 +55,15 @@ export function addPage(app: Hono, { signIns, control, strangers }: PageParts): 
     });
     return c.redirect('/', 303);
   });
-  app.get('/page/now', async (c) => refused(c) ?? c.html(statusView(await status(), Date.now())));
-  app.get('/page/events', async (c) => refused(c) ?? (await ask('/api/events', c.req.raw.signal)));
+  app.get('/page/now', async (c) => rejectIfSignedOut(c) ?? c.html(renderStatus(await fetchStatus(), Date.now())));
+  app.get('/page/events', async (c) => rejectIfSignedOut(c) ?? (await callControlApi('/api/events', c.req.raw.signal)));
 }
 
-/** Even if a text became markup, it could not load or run anything. Returns what marks the page's own code. */
-function secured(c: Context): string {
+/**
+ * Sets a strict Content Security Policy, so that injected markup could not load or run anything. Returns the nonce for
+ * the page's own style and script.
+ */
+function setSecurityHeaders(c: Context): string {
   const nonce = randomBytes(16).toString('base64');
   const policy = [
     "default-src 'none'",
@@ -68,7 +75,7 @@ function secured(c: Context): string {
     "frame-ancestors 'none'",
   ];
   c.header('content-security-policy', policy.join('; '));
-  // With `no-referrer`, browsers hide where a form comes from, and it is refused.
+  // With `no-referrer`, browsers hide the origin of a form post, and the origin check would reject it.
   c.header('referrer-policy', 'same-origin');
   c.header('cache-control', 'no-store');
   return nonce;

@@ -1,37 +1,37 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { isSame } from '../token.ts';
+import { isSameToken } from '../token.ts';
 
-/** Time to type the address into a phone. */
-const codeMs = 10 * 60_000;
-/** Somebody may have asked for several links. */
-const mostCodes = 20;
+/** Long enough to type the link into a phone. */
+const codeTtlMs = 10 * 60_000;
+/** Several links can be valid at the same time. */
+const maxCodes = 20;
 
 /**
- * Who may see the page. A link holds a code that works once, and brings a cookie that only opens the page: unlike the
- * API's token, it cannot change anything. A new token ends all sessions.
+ * Authentication for the status page. A link contains a one-time code, which is exchanged for a session cookie. Unlike
+ * the API token, the cookie grants only read access to the page. Changing the API token ends all sessions.
  */
-export class SignIns {
+export class PageAuthenticator {
   readonly session: string;
-  readonly #codes = new Map<string, number>();
+  readonly #expiryByCode = new Map<string, number>();
 
   constructor(token: string) {
     this.session = createHmac('sha256', token).update('issue-mesh page\n').digest('base64url');
   }
 
-  newCode(nowMs: number): string {
+  createCode(nowMs: number): string {
     const code = randomBytes(12).toString('base64url');
-    this.#codes.set(code, nowMs + codeMs);
-    for (const oldest of [...this.#codes.keys()].slice(0, -mostCodes)) this.#codes.delete(oldest);
+    this.#expiryByCode.set(code, nowMs + codeTtlMs);
+    for (const oldest of [...this.#expiryByCode.keys()].slice(0, -maxCodes)) this.#expiryByCode.delete(oldest);
     return code;
   }
 
-  accepts(code: string, nowMs: number): boolean {
-    const untilMs = this.#codes.get(code);
-    this.#codes.delete(code);
-    return untilMs !== undefined && nowMs < untilMs;
+  redeemCode(code: string, nowMs: number): boolean {
+    const expiresAtMs = this.#expiryByCode.get(code);
+    this.#expiryByCode.delete(code);
+    return expiresAtMs !== undefined && nowMs < expiresAtMs;
   }
 
   isSignedIn(cookie: string | undefined): boolean {
-    return cookie !== undefined && isSame(cookie, this.session);
+    return cookie !== undefined && isSameToken(cookie, this.session);
   }
 }

@@ -1,59 +1,60 @@
 import { html, raw } from 'hono/html';
-import { counted, nameText, printable } from '../../../../base/console-text.ts';
-import { grouped, headings } from '../../../../facts/groups.ts';
-import { doingNote, lostText, titlesByWorker } from '../../../../facts/peer-text.ts';
-import { type Note, shortNote } from '../../../../facts/short-note.ts';
+import { pluralize, sanitizeLine, sanitizeName } from '../../../../base/console-text.ts';
+import { groupHeadings, groupTasks } from '../../../../facts/groups.ts';
+import { lostText, peerActivity, titlesByWorker } from '../../../../facts/peer-text.ts';
+import { type StatusLabel, taskStatusLabel } from '../../../../facts/short-note.ts';
 import type { TaskJson } from '../../../../facts/task-json.ts';
-import { namesOf, nextText, pageOf } from '../../../../facts/task-text.ts';
-import { type Titles, titlesOf } from '../../../../facts/titles.ts';
-import { usdText } from '../../../../protocol/values/money.ts';
+import { createNameLookup, nextStepText, webUrlOf } from '../../../../facts/task-text.ts';
+import { createTitleFormatter, type TitleFormatter } from '../../../../facts/titles.ts';
+import { formatUsd } from '../../../../protocol/values/money.ts';
 import type { StatusJson } from '../../json.ts';
-import { script, style } from './assets.ts';
+import { pageScript, pageStyle } from './assets.ts';
 
 type Html = ReturnType<typeof html>;
 
-/** Enough for a night. `peer tasks` lists all. */
-const mostOfGroup = 50;
+/** Enough for one night's tasks. `peer tasks` lists all of them. */
+const maxTasksPerGroup = 50;
 
-/** `html` escapes everything that is filled in, so no text from an issue is ever markup. */
-const text = (said: string): Html => html`<bdi>${printable(said)}</bdi>`;
+/** `html` escapes all interpolated values, so text from an issue can never become markup. */
+const text = (content: string): Html => html`<bdi>${sanitizeLine(content)}</bdi>`;
 
-const noted = ({ text: said, tone }: Note): Html => html`<span class="${tone}">${text(said)}</span>`;
+const renderNote = ({ text: content, tone }: StatusLabel): Html => html`<span class="${tone}">${text(content)}</span>`;
 
-/** The same groups and words as \`peer status\` shows. */
-export function statusView(status: StatusJson, nowMs: number): Html {
+/** Renders the same groups and wording as `peer status`. */
+export function renderStatus(status: StatusJson, nowMs: number): Html {
   const { mesh, peers, lost, tasks, spend } = status;
-  const titleOf = titlesOf(tasks);
+  const titleOf = createTitleFormatter(tasks);
   const titles = titlesByWorker(tasks, titleOf);
-  const row = (name: string, note: Note): Html => html`<li><span>${text(name)}</span>${noted(note)}</li>`;
+  const renderRow = (name: string, note: StatusLabel): Html =>
+    html`<li><span>${text(name)}</span>${renderNote(note)}</li>`;
   return html`<header>
       <h1>${text(mesh)}</h1>
-      <span class="dim">${counted(peers.length, 'PC')}${spend.meshUsd > 0 ? ` · ${usdText(spend.meshUsd)} today` : ''}</span>
+      <span class="dim">${pluralize(peers.length, 'PC')}${spend.meshUsd > 0 ? ` · ${formatUsd(spend.meshUsd)} today` : ''}</span>
     </header>
-    ${groupsView(status, titleOf, nowMs)}
+    ${renderGroups(status, titleOf, nowMs)}
     <section>
       <h2>PCs</h2>
       <ul>
-        ${peers.map((peer) => row(nameText(peer.name), doingNote(peer, titles.get(peer.peer), nowMs)))}
-        ${lost.map((peer) => row(nameText(peer.name), { text: lostText(peer, nowMs), tone: 'warn' }))}
+        ${peers.map((peer) => renderRow(sanitizeName(peer.name), peerActivity(peer, titles.get(peer.peer), nowMs)))}
+        ${lost.map((peer) => renderRow(sanitizeName(peer.name), { text: lostText(peer, nowMs), tone: 'warn' }))}
       </ul>
     </section>`;
 }
 
-function groupsView(status: StatusJson, titleOf: Titles, nowMs: number): readonly Html[] | Html {
-  const nameOf = namesOf(status);
-  const groups = grouped(status.tasks, nowMs);
+function renderGroups(status: StatusJson, titleOf: TitleFormatter, nowMs: number): readonly Html[] | Html {
+  const nameOf = createNameLookup(status);
+  const groups = groupTasks(status.tasks, nowMs);
   if (groups.length === 0) return html`<p class="dim">No tasks yet.</p>`;
   return groups.map(({ name, tasks }) => {
-    const shown = tasks.slice(0, mostOfGroup);
+    const visibleTasks = tasks.slice(0, maxTasksPerGroup);
     return html`<section>
-      <h2 class="${name === 'person' ? 'act' : 'plain'}">${headings[name]} <span class="dim">${tasks.length}</span></h2>
+      <h2 class="${name === 'person' ? 'act' : 'plain'}">${groupHeadings[name]} <span class="dim">${tasks.length}</span></h2>
       <ul>
-        ${shown.map((task) => {
-          const next = name === 'person' ? nextText(task, nameOf) : null;
+        ${visibleTasks.map((task) => {
+          const nextStep = name === 'person' ? nextStepText(task, nameOf) : null;
           return html`<li>
-            <span>${linked(task, titleOf(task))}</span>${noted(shortNote(task, name, nameOf, nowMs))}
-            ${next === null ? '' : html`<span class="dim">${text(next)}</span>`}
+            <span>${renderTaskLink(task, titleOf(task))}</span>${renderNote(taskStatusLabel(task, name, nameOf, nowMs))}
+            ${nextStep === null ? '' : html`<span class="dim">${text(nextStep)}</span>`}
           </li>`;
         })}
       </ul>
@@ -61,21 +62,21 @@ function groupsView(status: StatusJson, titleOf: Titles, nowMs: number): readonl
   });
 }
 
-function linked(task: TaskJson, title: string): Html {
-  const url = pageOf(task);
-  const isWeb = url !== null && /^https?:\/\//.test(url);
-  return isWeb ? html`<a href="${url}" target="_blank" rel="noreferrer">${text(title)}</a>` : text(title);
+function renderTaskLink(task: TaskJson, title: string): Html {
+  const url = webUrlOf(task);
+  const isHttpUrl = url !== null && /^https?:\/\//.test(url);
+  return isHttpUrl ? html`<a href="${url}" target="_blank" rel="noreferrer">${text(title)}</a>` : text(title);
 }
 
-const frame = (title: string, nonce: string, body: Html): Html => html`<!doctype html>
+const renderDocument = (title: string, nonce: string, body: Html): Html => html`<!doctype html>
   <html lang="en">
     <head>
       <meta charset="utf-8" />
       <meta name="viewport" content="width=device-width, initial-scale=1" />
-      <title>${printable(title)}</title>
+      <title>${sanitizeLine(title)}</title>
       <link rel="icon" href="data:," />
       <style nonce="${nonce}">
-        ${raw(style)}
+        ${raw(pageStyle)}
       </style>
     </head>
     <body>
@@ -83,19 +84,19 @@ const frame = (title: string, nonce: string, body: Html): Html => html`<!doctype
     </body>
   </html>`;
 
-export const page = (status: StatusJson, nowMs: number, nonce: string): Html =>
-  frame(
+export const renderStatusPage = (status: StatusJson, nowMs: number, nonce: string): Html =>
+  renderDocument(
     status.mesh,
     nonce,
-    html`<main>${statusView(status, nowMs)}</main>
+    html`<main>${renderStatus(status, nowMs)}</main>
       <script type="module" nonce="${nonce}">
-        ${raw(script)}
+        ${raw(pageScript)}
       </script>`,
   );
 
-/** The code works once. Programs that only look at a link, to show what it leads to, must not use it up. */
-export const signInPage = (code: string, nonce: string): Html =>
-  frame(
+/** The one-time code is redeemed by a form post, so that link previews do not consume it. */
+export const renderSignInPage = (code: string, nonce: string): Html =>
+  renderDocument(
     'issue-mesh',
     nonce,
     html`<main>
