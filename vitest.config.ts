@@ -14,7 +14,7 @@ const pure = testsIn(
   'election',
   'peer/core',
   'sim',
-  'agents/executors/gate',
+  'agents/executors/api-proxy',
   'agents/specialists',
   'support/messages-api',
 );

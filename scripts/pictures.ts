@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
 import { chromium } from 'playwright-core';
-import { DisposeStack } from '../src/base/files/opened.ts';
+import { DisposeStack } from '../src/base/files/dispose-stack.ts';
 import { browserIn } from '../test/support/browser.ts';
 import type { PeerProcess, TaskJson } from '../test/support/mesh.ts';
 import { TerminalRun } from '../test/support/terminal.ts';

@@ -18,8 +18,8 @@ if (process.platform === 'win32') {
 }
 
 async function run(args: readonly string[]): Promise<void> {
-  const { selectProgram, isPeerStartCommand } = await import('./daemon/program/launch.ts');
-  if (isPeerStartCommand(args)) (await import('./daemon/program/start-again.ts')).reExecWithLowMemory();
+  const { selectProgram, isPeerStartCommand } = await import('./daemon/updater/launch.ts');
+  if (isPeerStartCommand(args)) (await import('./daemon/updater/re-exec.ts')).reExecWithLowMemory();
   const otherEntryPoint = await selectProgram(import.meta.url, args);
   if (otherEntryPoint !== null) return import(otherEntryPoint);
   const { main } = await import('./cli/main.ts');

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DisposeStack } from '../../src/base/files/opened.ts';
+import { DisposeStack } from '../../src/base/files/dispose-stack.ts';
 import { cliPath } from '../../test/support/cli.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
 import { Mesh } from '../../test/support/mesh.ts';

@@ -1,6 +1,6 @@
 import { Hono } from 'hono';
 import { z } from 'zod';
-import { issueSchema, loginSchema, placeCheckSchema, rightsSchema } from '../../src/cli/github/view.ts';
+import { issueSchema, loginSchema, placeCheckSchema, rightsSchema } from '../../src/cli/github/peer-queries.ts';
 import {
   gitHubRoutes,
   issueSchema as issueQuestionSchema,
@@ -8,12 +8,12 @@ import {
   repositoryNameSchema,
 } from '../../src/daemon/requests/github.ts';
 import { gitHubRoutePaths } from '../../src/daemon/requests/github-paths.ts';
-import { peerJsonSchema } from '../../src/facts/peer-json.ts';
 import { HttpStatusByCode } from '../../src/peer/control/app.ts';
 import { type Route, routes, schemas } from '../../src/peer/control/http/routes.ts';
 import { collectMetrics } from '../../src/peer/control/metrics.ts';
 import { watchJsonSchema } from '../../src/peer/control/watch-shapes.ts';
 import { knownCauseSchema } from '../../src/protocol/causes.ts';
+import { peerJsonSchema } from '../../src/view/peer-json.ts';
 import { FakeService } from '../../test/peer/control/fake-service.ts';
 import { accepted, answered, type Schema, toJsonSchema } from './json-schema.ts';
 

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { jsonOutputSchemas } from '../../src/cli/output/printed.ts';
+import { jsonOutputSchemas } from '../../src/cli/output/json-output.ts';
 import { logLevels } from '../../src/daemon/log/log.ts';
 import { configSchema } from '../../src/peer/home/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';

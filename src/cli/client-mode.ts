@@ -19,7 +19,7 @@ import { type RestoredState, restoreState } from '../peer/restore.ts';
 import type { PeerService } from '../peer/service.ts';
 import { type PeerOptions, startPeer } from '../peer/start.ts';
 import { createVolatileStore } from '../peer/store/volatile-store.ts';
-import { waitUntil } from '../peer/until.ts';
+import { waitUntil } from '../peer/wait-until.ts';
 import { createVoucher } from '../protocol/mesh/member.ts';
 import { hostIdSchema } from '../protocol/values/ids.ts';
 import type { MeshConnection } from './connection.ts';

@@ -1,8 +1,8 @@
 import { CommanderError } from 'commander';
 import type { RepositoryError } from '../agents/intake/errors.ts';
 import { CliError, type ExitCode, ExitCodes, messageOf } from '../base/exit.ts';
-import { unwrapSuppressedError } from '../base/files/opened.ts';
-import { TextError } from '../base/typed/text-file.ts';
+import { unwrapSuppressedError } from '../base/files/dispose-stack.ts';
+import { TextError } from '../base/user-input/text-file.ts';
 import type { GitError } from '../git/git.ts';
 import { ForgeError } from '../github/api/errors.ts';
 import { ControlError, type ControlErrorCode } from '../peer/control/errors.ts';

@@ -4,11 +4,11 @@ import { Command } from 'commander';
 import { clipText, sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
 import { secrets } from '../base/secrets/secrets.ts';
-import { normalizeEnv } from '../base/typed/variables.ts';
-import { stderrWriter } from '../daemon/log/outlet.ts';
-import { isPeerStartCommand } from '../daemon/program/launch.ts';
+import { normalizeEnv } from '../base/user-input/variables.ts';
+import { stderrWriter } from '../daemon/log/stderr-writer.ts';
+import { isPeerStartCommand } from '../daemon/updater/launch.ts';
+import { findClosestWord } from '../peer/home/closest-word.ts';
 import { normalizeHomeEnv } from '../peer/home/home.ts';
-import { findClosestWord } from '../peer/home/nearest.ts';
 import type { Context } from './context.ts';
 import { toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
@@ -279,7 +279,7 @@ export async function createProgram(firstArg: string, context: Context): Promise
 async function complete(typedWords: readonly string[], context: Context): Promise<void> {
   const words = toCompletionWords(typedWords);
   const program = await createProgram(words.length > 1 ? (words[0] ?? '') : '', context);
-  const { printCompletions } = await import('./completion/answer.ts');
+  const { printCompletions } = await import('./completion/print-completions.ts');
   await printCompletions(context, program, words);
 }
 

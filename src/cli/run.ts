@@ -3,10 +3,6 @@ import { CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts'
 import type { SubmitRequest } from '../daemon/requests/draft.ts';
 import { runPeer } from '../daemon/run-peer.ts';
 import type { StartFlags } from '../daemon/start-options.ts';
-import { localCauseText } from '../facts/cause-text.ts';
-import type { TaskJson } from '../facts/task-json.ts';
-import { isEnded } from '../facts/task-text.ts';
-import { needsUserAction } from '../facts/why-it-waits.ts';
 import { checkToken } from '../github/api/access.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
@@ -14,11 +10,15 @@ import { loadMesh } from '../peer/home/mesh.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { formatRepository } from '../protocol/record.ts';
 import { parseTaskKey } from '../protocol/values/task-key.ts';
+import { localCauseText } from '../view/cause-text.ts';
+import type { TaskJson } from '../view/task-json.ts';
+import { isEnded } from '../view/task-text.ts';
+import { needsUserAction } from '../view/wait-reason.ts';
 import { type Context, clientOf } from './context.ts';
 import { untilInterrupted } from './follow/interrupt.ts';
 import { withProgress } from './output/progress.ts';
 import { submitRequests } from './submit.ts';
-import { parseSubmitFlags, type SubmitFlags } from './wanted.ts';
+import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
 
 const pollIntervalMs = 500;
 

@@ -6,12 +6,12 @@ import type { Draft } from '../protocol/record.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type AbortCheck, follow } from './follow/follow.ts';
-import { createGitHubSources } from './github/view.ts';
+import { createGitHubSources } from './github/peer-queries.ts';
 import { withProgress } from './output/progress.ts';
 import { printSubmitted } from './output/submitted.ts';
 import { taskName, titleText } from './output/task-name.ts';
-import { parseSubmitFlags, type SubmitFlags } from './wanted.ts';
-import { submitHere, warnAboutLocalWork } from './work/here.ts';
+import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
+import { submitHere, warnAboutLocalWork } from './work/submit-here.ts';
 
 /** `peer submit`: uses the peer on this PC, or a temporary client if none is running. */
 export async function submit(context: Context, flags: SubmitFlags): Promise<void> {

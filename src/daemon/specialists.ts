@@ -1,5 +1,5 @@
 import { resolveSpecialists, type SpecialistCatalogue } from '../agents/specialists/catalogue.ts';
-import { findClosestWord } from '../peer/home/nearest.ts';
+import { findClosestWord } from '../peer/home/closest-word.ts';
 
 /**
  * Returns a warning that lists the specialties without a specialist, or null. This is often a typo, but a repository

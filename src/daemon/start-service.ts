@@ -2,9 +2,9 @@ import { Runner } from '../agents/attempt/runner.ts';
 import { createForgeResolver } from '../agents/forge/select.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
+import { freeBytesOf } from '../git/disk-space.ts';
 import { removeFolder } from '../git/folders.ts';
 import { setTraceFolder } from '../git/remote-failure.ts';
-import { freeBytesOf } from '../git/space.ts';
 import { gitHubSettings } from '../github/api/settings.ts';
 import { findLoginProblem } from '../github/logins/login.ts';
 import { CheckpointFolder } from '../peer/checkpoints/folder.ts';
@@ -21,12 +21,12 @@ import type { Store } from '../peer/store/store.ts';
 import { hostIdSchema } from '../protocol/values/ids.ts';
 import { setPipesFolder } from '../sandbox/processes/supervised.ts';
 import { keepAwakeForWork } from './awake.ts';
-import type { MeshFileWriter } from './mesh/mesh-keeper.ts';
+import type { MeshFileWriter } from './mesh/mesh-file-writer.ts';
 import { type Offer, toAdvertisedAgents } from './offer.ts';
-import { openPeerState } from './open-self.ts';
-import { cliPath } from './program/own-program.ts';
-import { Rollout } from './program/rollout.ts';
+import { openPeerState } from './open-peer-state.ts';
 import type { StartOptions } from './start-options.ts';
+import { cliPath } from './updater/cli-path.ts';
+import { Rollout } from './updater/rollout.ts';
 
 interface StartedService {
   readonly service: PeerService;

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { awaitAll } from '../base/all-ended.ts';
+import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitOptions, git } from './git.ts';
-import { joinNul, splitNul } from './git-answers.ts';
+import { joinNul, splitNul } from './git-queries.ts';
 import { initBare } from './mirror.ts';
 
 /**

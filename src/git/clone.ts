@@ -1,6 +1,6 @@
 import { realpath, stat } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
-import { awaitAll } from '../base/all-ended.ts';
+import { awaitAll } from '../base/await-all.ts';
 import { formatRepository, type Repository, resultBranchOf, type Task } from '../protocol/record.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { workRef } from './bundle.ts';

@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import { checkDisk, checkSpace, type FreeBytes, freeBytesOf, historyBytes } from './disk-space.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
-import { gitSucceeds, hasCommit } from './git-answers.ts';
-import { checkDisk, checkSpace, type FreeBytes, freeBytesOf, historyBytes } from './space.ts';
+import { gitSucceeds, hasCommit } from './git-queries.ts';
 
 /** The branch and commit that the work starts from. */
 export interface Base {

@@ -6,7 +6,7 @@ import { type SavedCheckpoint as Checkpoint, workRef } from './bundle.ts';
 import { checkOutSaved, cloneGitOptions } from './clone.ts';
 import { readHistory } from './commit/history.ts';
 import { git, quietFetchArgs } from './git.ts';
-import { gitSucceeds } from './git-answers.ts';
+import { gitSucceeds } from './git-queries.ts';
 import type { Mirror } from './mirror.ts';
 
 type SavedCommits = Pick<Checkpoint, 'base' | 'commit'>;

@@ -1,7 +1,7 @@
 import { oneLine } from '../base/lines.ts';
 import { Limits } from '../protocol/values/limits.ts';
+import { toImagePlaceholder } from './text/images.ts';
 import { stripInvisible } from './text/invisible.ts';
-import { toImagePlaceholder } from './text/pictures.ts';
 import { type RewriteRules, rewriteMarkdown } from './text/rewrite.ts';
 
 /**

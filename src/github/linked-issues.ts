@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { clip } from '../base/lines.ts';
-import { nullIfInaccessible, parseResponse } from './api/answers.ts';
 import { type Issue, IssueClient, repositoryOf } from './api/issue-client.ts';
+import { nullIfInaccessible, parseResponse } from './api/responses.ts';
 import { canQuoteAcross, isSameRepository, slugOf } from './api/visibility.ts';
 import { Writers } from './api/writers.ts';
 import { visibleText, visibleTitle } from './issue-text.ts';

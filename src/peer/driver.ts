@@ -6,7 +6,7 @@ import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
 import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
-import type { CheckpointTransfers } from './checkpoints/copies.ts';
+import type { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { ControlError } from './control/errors.ts';
 import type { Core } from './core/core.ts';
 import type { Command, Effect, Input, MeshState, PeerEvent, Reply } from './core/step/io.ts';
@@ -14,9 +14,14 @@ import { logLevelOf } from './core/step/log-level.ts';
 import type { View } from './core/view.ts';
 import { LogQueries } from './log-queries.ts';
 import { Mailbox } from './mailbox.ts';
-import { DuplicateDetector } from './network/copy-watch.ts';
-import type { IncomingJoinRequest } from './network/door/door.ts';
-import { encodeJoinAnswer, encodeJoinRequest, parseJoinAnswer, parseJoinRequest } from './network/door/messages.ts';
+import { DuplicateDetector } from './network/duplicate-detector.ts';
+import type { IncomingJoinRequest } from './network/handshake/join-handshake.ts';
+import {
+  encodeJoinAnswer,
+  encodeJoinRequest,
+  parseJoinAnswer,
+  parseJoinRequest,
+} from './network/handshake/messages.ts';
 import type { FileHandler, Network, NetworkHandler, Topic } from './network/network.ts';
 import { NetworkFilter, type RejectedMessage } from './network-filter.ts';
 import { Outbox } from './outbox.ts';

@@ -9,9 +9,9 @@ import { decodeJoinCode, type MeshCredentials, maxAddresses, parseKeyPayload } f
 import { joinMesh } from './home/mesh.ts';
 import { isDialable } from './network/address.ts';
 import { acceptsConnection } from './network/dialing/probe.ts';
-import { sendJoinRequest } from './network/door/door.ts';
-import { type Invitation, parseInvitation } from './network/door/invitation.ts';
-import { encodeJoinRequest, parseJoinAnswer } from './network/door/messages.ts';
+import { type Invitation, parseInvitation } from './network/handshake/invitation.ts';
+import { sendJoinRequest } from './network/handshake/join-handshake.ts';
+import { encodeJoinRequest, parseJoinAnswer } from './network/handshake/messages.ts';
 
 /**
  * Joins a mesh with a join code. For an invitation, contacts the inviting peer to get the mesh key. `address` is an

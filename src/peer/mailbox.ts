@@ -2,9 +2,9 @@ import type { Now, PeerId } from '../protocol/values/ids.ts';
 import type { Core } from './core/core.ts';
 import type { Effect, Input } from './core/step/io.ts';
 import type { DurableRecord } from './core/step/stored.ts';
-import { FairQueue } from './lanes.ts';
+import { FairQueue } from './fair-queue.ts';
 import type { MemberRateLimiter } from './rate-limiter.ts';
-import { SleepDetector } from './sleep.ts';
+import { SleepDetector } from './sleep-detector.ts';
 import type { Store } from './store/store.ts';
 
 type Action = Exclude<Effect, { type: 'persist' }>;

@@ -11,7 +11,7 @@ import {
 import type { Gossip, Message } from '../protocol/messages.ts';
 import { type SignedRecord, type Task, taskIdOf, type Verify, verifyTask } from '../protocol/record.ts';
 import type { PeerId, TaskId, WallMs } from '../protocol/values/ids.ts';
-import { setBounded } from '../protocol/values/keep-newest.ts';
+import { setBounded } from '../protocol/values/set-bounded.ts';
 import type { ReceivedGossip, ReceivedMessage } from './core/step/io.ts';
 
 export interface NetworkFilterDeps {

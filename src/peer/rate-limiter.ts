@@ -1,5 +1,5 @@
 import type { PeerId } from '../protocol/values/ids.ts';
-import { setBounded } from '../protocol/values/keep-newest.ts';
+import { setBounded } from '../protocol/values/set-bounded.ts';
 
 /** Rate limit per member, in cost units. Each message, each KB and each message sent in response costs one unit. */
 export interface MemberLimit {

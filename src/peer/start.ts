@@ -4,8 +4,8 @@ import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { remainingUsd } from '../protocol/values/money.ts';
-import { CheckpointTransfers } from './checkpoints/copies.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
+import { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { Core } from './core/core.ts';
 import type { CoreConfig, MeshState } from './core/step/io.ts';
 import type { View } from './core/view.ts';
@@ -17,7 +17,7 @@ import type { RestoredState } from './restore.ts';
 import { type RequestReview, Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
-import { waitUntil } from './until.ts';
+import { waitUntil } from './wait-until.ts';
 
 /** The settings that are passed through to the core unchanged. */
 type CoreConfigKeys = 'role' | 'name' | 'specialties' | 'capacity' | 'version' | 'host' | 'executor';

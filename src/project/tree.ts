@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
-import { readRegularFile } from '../base/files/plain-file.ts';
+import { readRegularFile } from '../base/files/regular-file.ts';
 import type { IndexFile } from '../git/commit/staging/index-files.ts';
 import { isInside } from '../git/folders.ts';
 

@@ -2,10 +2,10 @@ import { realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
+import { explainBubblewrapFailure } from './bubblewrap-failure.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
-import { explainBubblewrapFailure } from './why-not.ts';
 
 export interface SandboxOptions {
   /** `require` works like `auto` here; the caller refuses to continue without a sandbox. */

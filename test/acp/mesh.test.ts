@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
-import type { CostsJson } from '../../src/facts/costs.ts';
+import type { CostsJson } from '../../src/view/costs.ts';
 import { useFolder } from '../agents/support.ts';
 import { clonesOf } from '../e2e/held-agents.ts';
 import { Scene } from '../e2e/support.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
-import { claudeCode } from '../../src/agents/executors/claude-code/abilities.ts';
+import { claudeCode } from '../../src/agents/executors/claude-code/capabilities.ts';
 import { installedCli } from '../support/other-cli.ts';
 
 declare module 'vitest' {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { widthOf } from '../../src/base/console-text.ts';
 import { describeCosts } from '../../src/cli/cost/describe-costs.ts';
-import type { CostRow } from '../../src/facts/costs.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
+import type { CostRow } from '../../src/view/costs.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 import { World } from './world.ts';
 

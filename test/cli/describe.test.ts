@@ -4,12 +4,12 @@ import { describeGroups } from '../../src/cli/output/describe-groups.ts';
 import { describeStatus } from '../../src/cli/output/describe-status.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
-import type { TaskJson } from '../../src/facts/task-json.ts';
 import { statusJson, taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, saveCheckpoint } from '../../src/protocol/state.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { TaskJson } from '../../src/view/task-json.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { messages } from '../protocol/samples.ts';
 

@@ -1,15 +1,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { clipText, formatElapsed, sanitizeLine } from '../../src/base/console-text.ts';
-import { formatTable } from '../../src/cli/output/table.ts';
 import {
   normalizeSubfolder,
   parseDurationOption,
   parseExecutorList,
   parseSpecialties,
   parseUsdOption,
-} from '../../src/cli/values.ts';
-import { parseSubmitFlags, type SubmitFlags } from '../../src/cli/wanted.ts';
+} from '../../src/cli/option-parsers.ts';
+import { formatTable } from '../../src/cli/output/table.ts';
+import { parseSubmitFlags, type SubmitFlags } from '../../src/cli/submit-flags.ts';
 import { parseLogLevel } from '../../src/daemon/log/log.ts';
 import { buildDraft, contentFromPrompt } from '../../src/daemon/requests/draft.ts';
 import { resolveStartOptions, type StartFlags } from '../../src/daemon/start-options.ts';

@@ -6,10 +6,10 @@ import { describeStatus } from '../../src/cli/output/describe-status.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { formatTable, wrapLines } from '../../src/cli/output/table.ts';
-import type { TaskJson } from '../../src/facts/task-json.ts';
 import { statusJson, taskJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import type { TaskKey } from '../../src/protocol/values/ids.ts';
+import type { TaskJson } from '../../src/view/task-json.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 
 const title = 'The checkout page shows the wrong currency 日本語 for guests who come back later';

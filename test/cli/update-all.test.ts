@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { followRollout, formatRolloutResult } from '../../src/cli/update/everywhere.ts';
-import type { RolloutJson } from '../../src/daemon/program/routes.ts';
+import { followRollout, formatRolloutResult } from '../../src/cli/update/update-all.ts';
+import type { RolloutJson } from '../../src/daemon/updater/routes.ts';
 
 type State = RolloutJson['pcs'][number]['state'];
 const rollout = (desk: State, office: State): RolloutJson => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CostsJson } from '../../src/facts/costs.ts';
+import type { CostsJson } from '../../src/view/costs.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { Scene } from '../e2e/support.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { waitForDiskSpace } from '../../src/daemon/program/full-disk.ts';
+import { waitForDiskSpace } from '../../src/daemon/updater/full-disk.ts';
 import { StoreError } from '../../src/peer/store/store.ts';
 
 const unwritable = (refusal: string | null): StoreError =>

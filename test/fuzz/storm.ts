@@ -1,8 +1,8 @@
-import { taskJsonSchema } from '../../src/facts/task-json.ts';
 import { taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { AgentReport } from '../../src/protocol/agent.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
+import { taskJsonSchema } from '../../src/view/task-json.ts';
 import { names, submitted } from '../peer/core/support.ts';
 import { checkpoint as sample } from '../protocol/samples.ts';
 import { Random } from '../sim/random.ts';

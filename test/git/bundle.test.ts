@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { commitSession, packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import type { PackedWork } from '../../src/git/workspace/workspace-parts.ts';
+import type { PackedWork } from '../../src/git/workspace/workspace-context.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { ProcessTagVariable } from '../../src/sandbox/processes/processes.ts';

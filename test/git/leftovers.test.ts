@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { describeWork } from '../../src/agents/publish/describe.ts';
+import { describeWork } from '../../src/agents/publish/describe-work.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, personPushes, taskFor } from '../agents/support.ts';
 import { agent, committed, show, signal, useWorkspaces } from './support.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createOctokit } from '../../src/github/api/github-http.ts';
 import { gitHubSettings } from '../../src/github/api/settings.ts';
-import { prepareWatch } from '../../src/github/watch/preparation.ts';
+import { prepareWatch } from '../../src/github/watch/prepare-watch.ts';
 import { listenLocally } from '../support/git-server.ts';
 
 it('a login page that answers in place of GitHub, as in a hotel, is named', async () => {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { buildHostsFile } from '../../src/sandbox/files/name-files.ts';
+import { buildHostsFile } from '../../src/sandbox/files/dns-mounts.ts';
 import { innerShellPath } from '../../src/sandbox/inner-shell.ts';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';

@@ -1,8 +1,8 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { explainBubblewrapFailure } from '../../src/sandbox/bubblewrap-failure.ts';
 import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
-import { explainBubblewrapFailure } from '../../src/sandbox/why-not.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();

@@ -7,7 +7,7 @@ import type { EventQueue } from './queue.ts';
 /** How long it takes to ask at a door, and to dial again with the new key. */
 const doorMs = 300;
 
-/** Who may talk to whom: the virtual version of `src/peer/network/door/`. */
+/** Who may talk to whom: the virtual version of `src/peer/network/handshake/`. */
 export class Doors {
   readonly #driver: Driver;
   readonly #queue: EventQueue;

@@ -1,6 +1,6 @@
 import type { Core } from '../../src/peer/core/core.ts';
 import type { MeshState } from '../../src/peer/core/step/io.ts';
-import { SleepDetector } from '../../src/peer/sleep.ts';
+import { SleepDetector } from '../../src/peer/sleep-detector.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
 import type { Now, PeerId, RunId } from '../../src/protocol/values/ids.ts';

@@ -89,7 +89,7 @@ export function countingProgram(): string {
     if (greedy > 0 && greedy < batch.length)
       process.getBuiltinModule('node:fs').appendFileSync(process.env.PEER_HOME + '/turns', line);
     return batch;`;
-  return changedProgram('counting', 'src/peer/lanes.ts', /return batch;/, counted);
+  return changedProgram('counting', 'src/peer/fair-queue.ts', /return batch;/, counted);
 }
 
 function changedProgram(name: string, path: string, find: RegExp, replacement: string): string {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isLinux } from '../../src/base/systems/linux.ts';
 import { createWindowsPathTest, isWsl, systemDrive } from '../../src/base/systems/wsl.ts';
 import { openInBrowser } from '../../src/cli/browser.ts';
-import { freeBytesOf } from '../../src/git/space.ts';
+import { freeBytesOf } from '../../src/git/disk-space.ts';
 import { findPathTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
 import { World } from '../cli/world.ts';

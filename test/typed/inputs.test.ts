@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { normalizeRepositoryName, parseIssue } from '../../src/agents/intake/repository.ts';
 import { parseSpecialist } from '../../src/agents/specialists/parse.ts';
-import { parseList } from '../../src/base/typed/list.ts';
-import { parseReference } from '../../src/base/typed/reference.ts';
-import { decodeText, TextError } from '../../src/base/typed/text-file.ts';
-import { normalizeEnv } from '../../src/base/typed/variables.ts';
+import { parseList } from '../../src/base/user-input/list.ts';
+import { parseReference } from '../../src/base/user-input/reference.ts';
+import { decodeText, TextError } from '../../src/base/user-input/text-file.ts';
+import { normalizeEnv } from '../../src/base/user-input/variables.ts';
 import {
   parseDurationOption,
   parseExecutorList,
@@ -15,11 +15,11 @@ import {
   parseTaskHandle,
   parseUsdOption,
   parseWordList,
-} from '../../src/cli/values.ts';
-import { splitIssueList } from '../../src/cli/wanted.ts';
+} from '../../src/cli/option-parsers.ts';
+import { splitIssueList } from '../../src/cli/submit-flags.ts';
 import { contentFromPrompt } from '../../src/daemon/requests/draft.ts';
 import { stripInvisible } from '../../src/github/text/invisible.ts';
-import { parsePeerCommand } from '../../src/github/watch/peer-lines.ts';
+import { parsePeerCommand } from '../../src/github/watch/peer-command.ts';
 import { toMultiaddr } from '../../src/peer/home/address.ts';
 import { loadConfig } from '../../src/peer/home/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';

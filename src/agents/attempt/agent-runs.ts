@@ -13,9 +13,9 @@ import {
   type ExecutorOutcome,
   type RunLimits,
 } from '../executors/executor.ts';
-import { registerLoginSecrets } from '../executors/own-login.ts';
+import { registerLoginSecrets } from '../executors/login-secrets.ts';
 import { AttemptUsage } from './attempt-usage.ts';
-import type { StepDeps } from './job-parts.ts';
+import type { StepDeps } from './job-deps.ts';
 
 /** Turn limit of a run. High enough for any issue, but stops an agent that loops. */
 const defaultMaxTurns = 200;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
 import { visibleText } from '../../github/issue-text.ts';
 import { findFileUrls, replaceFileUrls } from '../../github/text/attached-files.ts';
-import { findImageIds, replaceImagePlaceholders } from '../../github/text/pictures.ts';
+import { findImageIds, replaceImagePlaceholders } from '../../github/text/images.ts';
 import type { Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Forge } from '../forge/forge.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { awaitAll } from '../../base/all-ended.ts';
+import { awaitAll } from '../../base/await-all.ts';
 import { stripControlCharacters } from '../../base/lines.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -19,7 +19,6 @@ import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { prepareSupervisor, stopPreparedSupervisor } from '../../sandbox/processes/supervised.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
-import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import {
   type AttemptResult,
   describeAttemptResult,
@@ -29,7 +28,8 @@ import {
   stoppedResult,
   toGitHubCause,
   unchangedResult,
-} from '../ending.ts';
+} from '../attempt-result.ts';
+import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { toAgentNoteOrThrow } from '../forge/refusal.ts';
@@ -38,7 +38,7 @@ import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
 import { findPublishedWork } from '../publish/published-work.ts';
 import { Publisher, type PublishOutcome } from '../publish/publisher.ts';
-import type { WorkDescription } from '../publish/pull-request.ts';
+import type { WorkDescription } from '../publish/pull-request-text.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
@@ -48,9 +48,9 @@ import { budgetExhaustedReason } from './agent-runs.ts';
 import { withAttachments, withDescription } from './attachments.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
-import type { AttemptResources, JobDeps, StepDeps } from './job-parts.ts';
+import type { AttemptResources, JobDeps, StepDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
-import { type OpenedWorkspace, openWorkspace } from './opening.ts';
+import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
 import { ProgressThrottle } from './progress.ts';
 import { type FinishedOutcome, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
 

@@ -1,4 +1,4 @@
-import type { FreeBytes } from '../../git/space.ts';
+import type { FreeBytes } from '../../git/disk-space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';

@@ -18,11 +18,11 @@ import type { Note } from '../../protocol/values/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/review.ts';
 import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
-import { errorToAttemptResult, refusedResult } from '../ending.ts';
+import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
-import { reviewForPeer } from '../review/for-others.ts';
 import type { GiveReview } from '../review/ports.ts';
-import { createJobDeps, type JobDeps } from './job-parts.ts';
+import { reviewForPeer } from '../review/review-for-peer.ts';
+import { createJobDeps, type JobDeps } from './job-deps.ts';
 import { JobRun } from './job-run.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 

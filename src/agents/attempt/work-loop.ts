@@ -1,25 +1,25 @@
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
-import { DiskSpaceMonitor, hasFilledDisk } from '../../git/space.ts';
+import { DiskSpaceMonitor, hasFilledDisk } from '../../git/disk-space.ts';
 import { testTimeoutMs } from '../../project/shell/shell.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { HostFaultError } from '../../sandbox/pc-trouble.ts';
+import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
 import { remarksPrompt } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
-import { reviewChange } from '../review/second-look.ts';
+import { reviewChange } from '../review/review-change.ts';
 import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests, ChangeUnderTest } from '../testing/attempt-tests.ts';
 import { describeVerdict, fixTestsPrompt } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
-import type { JobDeps, StepDeps } from './job-parts.ts';
+import type { JobDeps, StepDeps } from './job-deps.ts';
 import type { Notes } from './notes.ts';
 import {
   buildFollowUpPrompt,

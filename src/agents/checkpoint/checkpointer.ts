@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/exit.ts';
 import { spawn } from '../../base/supervisor.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import type { PackedWork, SaveOptions } from '../../git/workspace/workspace-parts.ts';
+import type { PackedWork, SaveOptions } from '../../git/workspace/workspace-context.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';

@@ -3,10 +3,10 @@ import { anthropicSettings } from './anthropic/settings.ts';
 import { readStoredAccount } from './claude-code/login.ts';
 import { claudeCodeSettings, isBilled } from './claude-code/settings.ts';
 import { readChatGptAccount as planAccountOfCodex } from './codex/account.ts';
+import { findCodex } from './codex/executable.ts';
 import { placeholderKey, resolveCodexLogin } from './codex/login.ts';
-import { findCodex } from './codex/program.ts';
 import { codexSettings } from './codex/settings.ts';
-import { selfHostedModelFromEnv } from './own-model.ts';
+import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
 /**
  * Returns an id for the API key or account that an executor uses, or null if unknown. PCs with the same id share usage

@@ -3,14 +3,14 @@ import { type PersonalConfig, readPersonalConfig } from '../specialists/personal
 import { AcpExecutor } from './acp/executor.ts';
 import { AnthropicExecutor } from './anthropic/executor.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
+import type { PriceList } from './api-proxy/prices.ts';
 import { ClaudeCodeExecutor } from './claude-code/executor.ts';
 import { claudeCodeSettings } from './claude-code/settings.ts';
 import { CodexExecutor } from './codex/executor.ts';
 import { codexSettings } from './codex/settings.ts';
 import { CommandExecutor } from './command.ts';
 import type { Executor, UnusableReason } from './executor.ts';
-import type { PriceList } from './gate/prices.ts';
-import { selfHostedModelFromEnv } from './own-model.ts';
+import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
 export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command' | 'acp';
 

@@ -5,7 +5,7 @@ import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, TailBuffer } from '../../base/lines.ts';
 import { resultBranchOf } from '../../protocol/record.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
-import { describeTimeout, type LimitedExit, runWithTimeLimits } from '../../sandbox/limits/limited.ts';
+import { describeTimeout, type LimitedExit, runWithTimeLimits } from '../../sandbox/limits/time-limits.ts';
 import { agentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenHomeFile, explainHiddenSiblings } from '../../sandbox/sharing.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';

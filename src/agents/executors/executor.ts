@@ -4,7 +4,7 @@ import type { Task } from '../../protocol/record.ts';
 import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { remainingUsd } from '../../protocol/values/money.ts';
-import type { TimeLimits } from '../../sandbox/limits/limited.ts';
+import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
 import type { PersonalConfig } from '../specialists/personal.ts';

@@ -1,6 +1,6 @@
 import { lstat, realpath } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
-import { readText } from '../../base/typed/text-file.ts';
+import { readText } from '../../base/user-input/text-file.ts';
 
 const maxGuidanceBytes = 64 * 1024;
 

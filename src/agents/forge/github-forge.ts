@@ -1,7 +1,6 @@
 import { tmpdir } from 'node:os';
 import { isWorkOf } from '../../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../../git/git.ts';
-import { nullIfInaccessible, nullIfNotFound } from '../../github/api/answers.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import {
   type GitHub,
@@ -12,7 +11,8 @@ import {
   type RepositoryName,
 } from '../../github/api/github.ts';
 import { IssueClient } from '../../github/api/issue-client.ts';
-import { canPush, checkPermissions } from '../../github/api/rights.ts';
+import { canPush, checkPermissions } from '../../github/api/permissions.ts';
+import { nullIfInaccessible, nullIfNotFound } from '../../github/api/responses.ts';
 import { type AttachedImage, downloadAttachment, downloadImage } from '../../github/attachments.ts';
 import { type CommitRules, noCommitRules } from '../../github/patterns.ts';
 import { fetchCommitRules } from '../../github/rulesets.ts';

@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../base/run.ts';
-import { cleanPastedText, parseReference } from '../../base/typed/reference.ts';
+import { cleanPastedText, parseReference } from '../../base/user-input/reference.ts';
 import { folderId } from '../../git/folder-id.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';

@@ -3,7 +3,7 @@ import type { Mirror } from '../../git/mirror.ts';
 import { candidateBranchesOf, type Task } from '../../protocol/record.ts';
 import type { BranchTip } from '../forge/forge.ts';
 import { readLocalTip } from '../forge/git-branches.ts';
-import { judgeTip } from './tip.ts';
+import { judgeTip } from './judge-tip.ts';
 
 /** A result that the task has already pushed, and the branch that holds it. */
 export interface PublishedResult {

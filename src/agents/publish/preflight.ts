@@ -1,8 +1,8 @@
-import { awaitAll } from '../../base/all-ended.ts';
+import { awaitAll } from '../../base/await-all.ts';
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
 import { describePattern, noCommitRules, satisfiesPattern } from '../../github/patterns.ts';
-import { toConventionalTitle } from '../../github/text/conventional.ts';
+import { toConventionalTitle } from '../../github/text/conventional-commits.ts';
 import { resultBranchOf, type Task } from '../../protocol/record.ts';
 import type { Forge } from '../forge/forge.ts';
 import { emailFix, RefusalError, signingFix } from '../forge/refusal.ts';

@@ -1,15 +1,15 @@
-import { awaitAll } from '../../base/all-ended.ts';
+import { awaitAll } from '../../base/await-all.ts';
 import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { workaroundFor } from '../forge/refusal.ts';
 import type { Review } from '../review/review.ts';
-import { describeWork } from './describe.ts';
-import { updateFromBase } from './newest-base.ts';
+import { describeWork } from './describe-work.ts';
 import type { Preflight } from './preflight.ts';
 import type { Publisher, PublishOutcome } from './publisher.ts';
-import type { WorkDescription } from './pull-request.ts';
+import type { WorkDescription } from './pull-request-text.ts';
+import { updateFromBase } from './update-from-base.ts';
 
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
   readonly review: Review | null;

@@ -7,11 +7,11 @@ import { candidateBranchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
-import { type AttemptResult, failedResult } from '../ending.ts';
+import { type AttemptResult, failedResult } from '../attempt-result.ts';
 import type { Forge } from '../forge/forge.ts';
 import type { Grant, Grants } from './grants.ts';
-import { formatPullRequest, type WorkDescription } from './pull-request.ts';
-import { judgePullTip, judgeTip } from './tip.ts';
+import { judgePullTip, judgeTip } from './judge-tip.ts';
+import { formatPullRequest, type WorkDescription } from './pull-request-text.ts';
 
 export interface PublisherDeps {
   readonly job: Job;

@@ -1,6 +1,6 @@
-import { sanitizeForForge, sanitizeLineForForge } from '../../base/harmless.ts';
+import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import type { ReviewTrailer } from '../../git/commit/commit.ts';
-import { toCodeBlock } from '../../github/text/fenced.ts';
+import { toCodeBlock } from '../../github/text/code-block.ts';
 
 /** The result of a second agent's review of a change before it is published. */
 export interface Review extends ReviewTrailer {

@@ -1,4 +1,4 @@
-import { readText } from '../../base/typed/text-file.ts';
+import { readText } from '../../base/user-input/text-file.ts';
 import type { Draft, Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import {

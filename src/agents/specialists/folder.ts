@@ -3,9 +3,9 @@ import { opendir, realpath, stat } from 'node:fs/promises';
 import { basename, extname, join, relative, sep } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
-import { readText, TextError } from '../../base/typed/text-file.ts';
+import { readText, TextError } from '../../base/user-input/text-file.ts';
 import { compareStrings } from '../../protocol/values/ids.ts';
-import { resolveInstalledFile } from '../../sandbox/processes/own-files.ts';
+import { resolveInstalledFile } from '../../sandbox/processes/install-snapshot.ts';
 import { type ParsedSpecialist, parseSpecialist, type SkippedSpecialistFile } from './parse.ts';
 import type { LoadedSpecialist, SpecialistFolder, SpecialistOrigin, SpecialistProblem } from './specialist.ts';
 

@@ -1,4 +1,4 @@
-import { type ParsedYaml, type ParseProblem, parseYaml } from '../../base/typed/yaml.ts';
+import { type ParsedYaml, type ParseProblem, parseYaml } from '../../base/user-input/yaml.ts';
 
 /**
  * Maximum length of the front matter, in characters. The file is untrusted, and YAML with thousands of keys is slow to

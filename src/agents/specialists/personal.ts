@@ -4,8 +4,8 @@ import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { readText } from '../../base/typed/text-file.ts';
-import { readToml } from '../../base/typed/toml.ts';
+import { readText } from '../../base/user-input/text-file.ts';
+import { readToml } from '../../base/user-input/toml.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
 import type { SandboxNeeds } from '../../sandbox/sandbox.ts';
 

@@ -1,4 +1,4 @@
-import { formatFileLocation } from '../../base/typed/text-file.ts';
+import { formatFileLocation } from '../../base/user-input/text-file.ts';
 
 /** The prompt, model and tools for one kind of work. */
 export interface Specialist {

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import { type IndexFile, listTreeFiles } from '../../git/commit/staging/index-files.ts';
-import { DiskSpaceMonitor } from '../../git/space.ts';
+import { DiskSpaceMonitor } from '../../git/disk-space.ts';
 import { Checkout, type CheckoutOptions, type SuiteResult } from '../../project/checkout.ts';
 import { type CommandFailure, createSetupDeadline, type Deadline } from '../../project/shell/shell.ts';
 import { commandNotFoundCode, computeVerdict } from '../../project/testing/judge.ts';
@@ -9,11 +9,11 @@ import type { Verdict } from '../../project/testing/verdict.ts';
 import { Tree } from '../../project/tree.ts';
 import { formatRepository, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { HostFaultError } from '../../sandbox/pc-trouble.ts';
+import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
-import type { JobDeps, StepDeps } from '../attempt/job-parts.ts';
-import { cannotTestCause } from '../ending.ts';
-import { projectSettingsFor } from './settings-for.ts';
+import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
+import { cannotTestCause } from '../attempt-result.ts';
+import { projectSettingsFor } from './project-settings.ts';
 import { createShellLogger, setupLogLines, setupNotes } from './setup-text.ts';
 import { unpublishedFilesVerdict } from './verdict-text.ts';
 

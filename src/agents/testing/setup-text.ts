@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { toCodeBlock } from '../../github/text/fenced.ts';
+import { toCodeBlock } from '../../github/text/code-block.ts';
 import type { SetupStep } from '../../project/setup/installer.ts';
 import type { LendResult } from '../../project/setup/lend.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
-import { formatElapsed } from '../../sandbox/limits/limited.ts';
-import type { StepDeps } from '../attempt/job-parts.ts';
+import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
+import type { StepDeps } from '../attempt/job-deps.ts';
 
 /** Maximum number of characters of a failed step's output that the agent is shown. */
 const maxOutputTailLength = 1_000;

@@ -1,5 +1,5 @@
 import { toTestProblem, type Verdict } from '../../project/testing/verdict.ts';
-import { type AttemptResult, cannotTestCause } from '../ending.ts';
+import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
 
 /**
  * Adds the reason why the tests did not pass to an attempt's result. If an executable was missing, also sets

@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
-import { testProblemText } from '../../facts/test-problem-text.ts';
-import { toCodeBlock } from '../../github/text/fenced.ts';
+import { toCodeBlock } from '../../github/text/code-block.ts';
 import { type SuiteReport, toTestProblem, type Verdict } from '../../project/testing/verdict.ts';
+import { testProblemText } from '../../view/test-problem-text.ts';
 
 type FailedVerdict = Extract<Verdict, { type: 'failed' }>;
 

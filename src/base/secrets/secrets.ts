@@ -1,5 +1,5 @@
 import { redactTokenFormats } from './formats.ts';
-import { SecretMatcher, type SecretVariant } from './search.ts';
+import { SecretMatcher, type SecretVariant } from './secret-matcher.ts';
 import { base64Variants, encodingsOf, minSecretLength, secretsInVariable, splitSecret } from './values.ts';
 
 /** The replacement for a redacted secret. */

@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import { stallText } from '../../facts/cause-text.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { hasLostMajority, isEnded } from '../../facts/task-text.ts';
+import { stallText } from '../../view/cause-text.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { hasLostMajority, isEnded } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
 
 interface Flags {
   readonly yes?: boolean;

@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
 import { CliError, type ExitCode, ExitCodes } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded } from '../../facts/task-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
-import type { JsonOutput } from '../output/printed.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { collectTaskHandles, taskArgumentHelp } from '../option-parsers.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
-import { collectTaskHandles, taskArgumentHelp } from '../values.ts';
 
 interface Flags {
   readonly json?: boolean;

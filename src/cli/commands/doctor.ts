@@ -41,7 +41,7 @@ async function runChecks(context: Context, repo: string | undefined) {
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
     return { checks, settings: null, advice: '' };
   }
-  const { rehearseRepository } = await import('../rehearsal/rehearse.ts');
+  const { rehearseRepository } = await import('../dry-run/rehearse.ts');
   const { checks, settings, config } = await rehearseRepository(context, repo, flags);
   const lines = settings.map((line) => `\n  ${line}`).join(',');
   return { checks, settings, advice: lines && `\n\nTo fix this, add to ${config}, then restart the peer:${lines}` };

@@ -4,9 +4,9 @@ import type { LogChunkJson } from '../../peer/control/shapes.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
-import type { JsonOutput } from '../output/printed.ts';
-import { parseAttemptNumber, parseTaskHandle, taskArgumentHelp } from '../values.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { parseAttemptNumber, parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 
 interface Flags {
   readonly attempt?: number;

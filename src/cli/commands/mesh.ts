@@ -2,14 +2,14 @@ import type { Command } from 'commander';
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { isBehindWslNat, wslNatWarning } from '../../base/systems/wsl.ts';
-import { readTextStream } from '../../base/typed/text-file.ts';
+import { readTextStream } from '../../base/user-input/text-file.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import { openHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
-import { isFromOlderPeer } from '../members/ask-members.ts';
+import { isFromOlderPeer } from '../members/fetch-members.ts';
+import { parseDisplayName } from '../option-parsers.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
-import type { JsonOutput } from '../output/printed.ts';
-import { parseDisplayName } from '../values.ts';
 
 const updatesNote =
   'members of the mesh can update the program on this PC; to refuse that, set "takeUpdates": false in config.json';

@@ -2,12 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { formatLocalTime } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { remainingTasksText } from '../../facts/task-text.ts';
+import { remainingTasksText } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
+import { parseDurationOption } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { isAlive } from '../start/alive.ts';
-import { parseDurationOption } from '../values.ts';
 
 export function addPause(program: Command, context: Context): void {
   program

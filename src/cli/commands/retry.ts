@@ -1,17 +1,23 @@
 import type { Command } from 'commander';
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded, nextRoundText, statusWord } from '../../facts/task-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded, nextRoundText, statusWord } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import {
+  parseDurationOption,
+  parseModelName,
+  parseTaskHandle,
+  parseUsdOption,
+  taskArgumentHelp,
+} from '../option-parsers.ts';
 import { withProgress } from '../output/progress.ts';
 import { printSubmitted } from '../output/submitted.ts';
 import { taskName } from '../output/task-name.ts';
-import { parseDurationOption, parseModelName, parseTaskHandle, parseUsdOption, taskArgumentHelp } from '../values.ts';
 
 interface Flags {
   readonly allowWorkflows?: boolean;
@@ -91,7 +97,7 @@ Example:
  */
 async function readTextArgument(context: Context, words: readonly string[], errorSubject: string): Promise<string> {
   const isStdin = words.length === 1 && words[0] === '-';
-  const text = (isStdin ? await (await import('../wanted.ts')).readPrompt(context, '-') : words.join(' ')).trim();
+  const text = (isStdin ? await (await import('../submit-flags.ts')).readPrompt(context, '-') : words.join(' ')).trim();
   if (text === '') throw usageError(`the ${errorSubject} empty`);
   if (text.length > Limits.answer)
     throw usageError(`the ${errorSubject} longer than ${Limits.answer} characters: shorten it`);

@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import { SandboxModes } from '../../peer/home/choices.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
+import { createChoiceParser, createTextParser, executorsHelp, parseExecutorList } from '../option-parsers.ts';
 import type { RunFlags } from '../run.ts';
 import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
-import { createChoiceParser, createTextParser, executorsHelp, parseExecutorList } from '../values.ts';
 import { addTaskOptions, mergeIssueArguments } from './submit.ts';
 
 export function addRun(program: Command, context: Context): void {

@@ -63,7 +63,7 @@ export function addService(program: Command, context: Context): void {
 }
 
 async function showStatus(context: Context, { json }: Flags): Promise<void> {
-  const { detectServiceManager } = await import('../service/manager.ts');
+  const { detectServiceManager } = await import('../service/detect-manager.ts');
   const { describeService, serviceStatus } = await import('../service/status.ts');
   const manager = await detectServiceManager(context.env);
   const status = await serviceStatus(context, manager);

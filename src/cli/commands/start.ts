@@ -3,7 +3,6 @@ import { usageError } from '../../base/exit.ts';
 import type { StartFlags } from '../../daemon/start-options.ts';
 import { LogFormats, SandboxModes } from '../../peer/home/choices.ts';
 import { type Context, clientOf } from '../context.ts';
-import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
 import {
   createChoiceParser,
   createTextParser,
@@ -16,7 +15,8 @@ import {
   parseSpecialties,
   parseUsdOption,
   parseWordList,
-} from '../values.ts';
+} from '../option-parsers.ts';
+import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
 
 interface Flags extends StartFlags {
   readonly background?: boolean;

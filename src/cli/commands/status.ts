@@ -5,8 +5,8 @@ import { isLoopback } from '../../peer/home/address.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { describeStatus } from '../output/describe-status.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
-import type { JsonOutput } from '../output/printed.ts';
 
 export function addStatus(program: Command, context: Context): void {
   program

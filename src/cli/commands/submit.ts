@@ -11,8 +11,8 @@ import {
   parseModelName,
   parseSpecialties,
   parseUsdOption,
-} from '../values.ts';
-import type { SubmitFlags } from '../wanted.ts';
+} from '../option-parsers.ts';
+import type { SubmitFlags } from '../submit-flags.ts';
 
 /** Adds the arguments and options that `submit` and `run` share. */
 export const addTaskOptions = (command: Command): Command =>

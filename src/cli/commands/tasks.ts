@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { createNameLookup, latestWebUrlOf } from '../../facts/task-text.ts';
+import { createNameLookup, latestWebUrlOf } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
-import type { JsonOutput } from '../output/printed.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 
 export function addTasks(program: Command, context: Context): void {
   program

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
-import { parseList } from '../../base/typed/list.ts';
+import { parseList } from '../../base/user-input/list.ts';
 import type { WatchRequest } from '../../peer/control/watch-shapes.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../github/is-watched.ts';
+import { createTextParser, parseCommaList, parseUsdOption } from '../option-parsers.ts';
 import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
 import { wrapLines } from '../output/table.ts';
-import { createTextParser, parseCommaList, parseUsdOption } from '../values.ts';
 
 interface WatchFlags {
   readonly repo?: string;

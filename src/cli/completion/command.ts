@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
-import { createChoiceParser } from '../values.ts';
+import { createChoiceParser } from '../option-parsers.ts';
 import { completionScripts, installCommands, type ShellName, Shells } from './scripts.ts';
 
 export function addCompletion(program: Command, context: Context): void {

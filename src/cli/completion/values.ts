@@ -4,7 +4,7 @@ import { ControlError } from '../../peer/control/client.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
-import { collectTaskHandles, parseSpecialties, parseTaskHandle } from '../values.ts';
+import { collectTaskHandles, parseSpecialties, parseTaskHandle } from '../option-parsers.ts';
 import type { Candidate } from './candidate.ts';
 import { fetchTaskCandidates, taskCompletions } from './tasks.ts';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { parseDayCount, parseMonth } from '../values.ts';
+import { parseDayCount, parseMonth } from '../option-parsers.ts';
 
 export interface CostFlags {
   readonly days?: number;
@@ -29,7 +29,7 @@ Examples:
     )
     .action(async ({ json, ...flags }: CostFlags) => {
       const { describeCosts } = await import('./describe-costs.ts');
-      const { createNameLookup } = await import('../../facts/task-text.ts');
+      const { createNameLookup } = await import('../../view/task-text.ts');
       const { dayRangeOf } = await import('./days.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
       await using connection = await connectToMesh(context, { needsTasks: true });

@@ -1,4 +1,4 @@
-import { dayText } from '../../facts/costs.ts';
+import { dayText } from '../../view/costs.ts';
 import type { CostFlags } from './command.ts';
 
 const dayMs = 24 * 3_600_000;

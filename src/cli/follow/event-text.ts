@@ -1,6 +1,6 @@
-import type { TaskJson } from '../../facts/task-json.ts';
-import { attemptText, type PeerNameLookup } from '../../facts/task-text.ts';
-import { explainPlacement } from '../../facts/why-this-pc.ts';
+import { explainPlacement } from '../../view/placement-reason.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { attemptText, type PeerNameLookup } from '../../view/task-text.ts';
 
 /**
  * Formats a task event for a user who is following the task. Returns null if the event is irrelevant to the user, or if

@@ -1,5 +1,5 @@
 import { clipText, sanitizeLine } from '../../base/console-text.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
   failureText,
@@ -9,10 +9,10 @@ import {
   resultText,
   splitQuestion,
   statusWord,
-} from '../../facts/task-text.ts';
-import { explainWait } from '../../facts/why-it-waits.ts';
+} from '../../view/task-text.ts';
+import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
-import type { JsonOutput } from '../output/printed.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { wrapLines } from '../output/table.ts';
 import { eventText } from './event-text.ts';
 

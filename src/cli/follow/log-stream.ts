@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { createNameLookup, isEnded, isUnstarted, outcomeText, statusWord } from '../../facts/task-text.ts';
-import { explainWait } from '../../facts/why-it-waits.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogChunkJson } from '../../peer/control/shapes.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { createNameLookup, isEnded, isUnstarted, outcomeText, statusWord } from '../../view/task-text.ts';
+import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 

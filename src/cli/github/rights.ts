@@ -2,12 +2,12 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
 import { ForgeError } from '../../github/api/errors.ts';
-import type { MissingPermission, PermissionReport } from '../../github/api/rights.ts';
+import type { MissingPermission, PermissionReport } from '../../github/api/permissions.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
-import { rightsSchema } from './view.ts';
+import { rightsSchema } from './peer-queries.ts';
 
 /** A `peer doctor` finding about the GitHub login's permissions in one repository. */
 export interface RightsReport {
@@ -85,7 +85,7 @@ async function fetchRights(
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
     const [{ hasLogin }, { checkPermissions }] = await Promise.all([
       import('../../github/api/access.ts'),
-      import('../../github/api/rights.ts'),
+      import('../../github/api/permissions.ts'),
     ]);
     return (await hasLogin(env)) ? checkPermissions(gitHubSettings(env), body) : null;
   }

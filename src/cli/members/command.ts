@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
-import { fetchMembers } from './ask-members.ts';
 import { describeMembers, describeRemoval } from './describe.ts';
+import { fetchMembers } from './fetch-members.ts';
 
 export function addMembers(program: Command, context: Context): void {
   program

@@ -1,6 +1,6 @@
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import type { MembersJson } from '../../daemon/mesh/routes.ts';
-import type { JsonOutput } from '../output/printed.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
 
 const stateLabels: Readonly<Record<MembersJson['members'][number]['state'], string>> = {

@@ -1,6 +1,6 @@
 import { originText, resolveSpecialists, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
 import type { LoadedSpecialist, SpecialistFolder } from '../../agents/specialists/specialist.ts';
-import type { JsonOutput } from './printed.ts';
+import type { JsonOutput } from './json-output.ts';
 import { formatTable } from './table.ts';
 
 const compareByName = (a: LoadedSpecialist, b: LoadedSpecialist): number =>

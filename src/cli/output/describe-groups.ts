@@ -1,11 +1,11 @@
 import { sanitizeLine, truncateToWidth } from '../../base/console-text.ts';
-import { allocateLines, type GroupName, groupHeadings, groupTasks } from '../../facts/groups.ts';
-import { taskStatusLabel } from '../../facts/short-note.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { type PeerNameLookup, splitQuestion } from '../../facts/task-text.ts';
-import { createTitleFormatter } from '../../facts/titles.ts';
-import { explainWait } from '../../facts/why-it-waits.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
+import { allocateLines, type GroupName, groupHeadings, groupTasks } from '../../view/groups.ts';
+import { taskStatusLabel } from '../../view/status-label.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { type PeerNameLookup, splitQuestion } from '../../view/task-text.ts';
+import { createTitleFormatter } from '../../view/titles.ts';
+import { explainWait } from '../../view/wait-reason.ts';
 import { taskFootnotes } from './describe-tasks.ts';
 import { formatTable, joinSections } from './table.ts';
 

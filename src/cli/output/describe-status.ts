@@ -1,11 +1,11 @@
 import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import { causeText, joinWords } from '../../facts/cause-text.ts';
-import type { PeerJson } from '../../facts/peer-json.ts';
-import { agentsText, isCostUnknown, lostText, versionsText } from '../../facts/peer-text.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { costText, createNameLookup, isForked } from '../../facts/task-text.ts';
 import type { StatusJson } from '../../peer/control/json.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { causeText, joinWords } from '../../view/cause-text.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
+import { agentsText, isCostUnknown, lostText, versionsText } from '../../view/peer-text.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { costText, createNameLookup, isForked } from '../../view/task-text.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
 import { quotaLine, watchLine } from './describe-watches.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';

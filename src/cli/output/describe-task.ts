@@ -1,7 +1,8 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { causeText } from '../../facts/cause-text.ts';
-import { type DetailRow, taskDetails } from '../../facts/task-facts.ts';
-import type { BidJson, TaskJson } from '../../facts/task-json.ts';
+import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { causeText } from '../../view/cause-text.ts';
+import { type DetailRow, taskDetails } from '../../view/task-details.ts';
+import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
   costText,
   displayHistory,
@@ -13,8 +14,7 @@ import {
   statusWord,
   submitterText,
   triggerText,
-} from '../../facts/task-text.ts';
-import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+} from '../../view/task-text.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**

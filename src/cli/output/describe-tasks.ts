@@ -1,5 +1,5 @@
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
   nextRoundText,
@@ -8,9 +8,9 @@ import {
   splitQuestion,
   statusWord,
   triggerText,
-} from '../../facts/task-text.ts';
-import { createTitleFormatter } from '../../facts/titles.ts';
-import { explainWait, waitText } from '../../facts/why-it-waits.ts';
+} from '../../view/task-text.ts';
+import { createTitleFormatter } from '../../view/titles.ts';
+import { explainWait, waitText } from '../../view/wait-reason.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Formats the output of `peer tasks`. Pure. */

@@ -1,5 +1,5 @@
 import type { Context } from '../context.ts';
-import type { JsonOutput } from './printed.ts';
+import type { JsonOutput } from './json-output.ts';
 import { wrapLines } from './table.ts';
 
 /** Prints a command's result: `data` as JSON with `--json`, otherwise `text`. */

@@ -1,11 +1,11 @@
 import { CliError, type ExitCode, ExitCodes } from '../../base/exit.ts';
-import { taskSubjectOf } from '../../facts/follow-ups.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { resultText } from '../../facts/task-text.ts';
-import { explainWait } from '../../facts/why-it-waits.ts';
 import type { Submitted } from '../../peer/control/client.ts';
+import { taskSubjectOf } from '../../view/follow-ups.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { resultText } from '../../view/task-text.ts';
+import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
-import type { JsonOutput } from './printed.ts';
+import type { JsonOutput } from './json-output.ts';
 import { wrapLines } from './table.ts';
 import { taskName, titleText } from './task-name.ts';
 

@@ -1,6 +1,6 @@
 import { clipText, sanitizeLine } from '../../base/console-text.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 
 /** Sanitizes and truncates a title, which is untrusted. */
 export const titleText = (title: string): string => clipText(sanitizeLine(title), 60);

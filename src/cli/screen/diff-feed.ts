@@ -1,5 +1,5 @@
 import { secrets } from '../../base/secrets/secrets.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import { toExitReport } from '../errors.ts';
 import type { Diff } from '../work/diff.ts';
 import type { ScreenInput } from './model.ts';

@@ -1,4 +1,4 @@
-import { webUrlOf } from '../../facts/task-text.ts';
+import { webUrlOf } from '../../view/task-text.ts';
 import { layoutOf } from './layout.ts';
 import { type Cursor, moveCursor } from './list.ts';
 import { pageLines } from './pages.ts';

@@ -1,5 +1,5 @@
 import { wrap } from '../../base/width.ts';
-import { groupHeadings } from '../../facts/groups.ts';
+import { groupHeadings } from '../../view/groups.ts';
 import { alertsOf } from '../output/describe-groups.ts';
 import type { ScreenState } from './state.ts';
 

@@ -1,8 +1,8 @@
 import { widthOf } from '../../base/width.ts';
-import { groupHeadings } from '../../facts/groups.ts';
-import { isCostUnknown, lostText, peerActivity, titlesByWorker } from '../../facts/peer-text.ts';
-import { type StatusLabel, type Tone, taskStatusLabel } from '../../facts/short-note.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { groupHeadings } from '../../view/groups.ts';
+import { isCostUnknown, lostText, peerActivity, titlesByWorker } from '../../view/peer-text.ts';
+import { type StatusLabel, type Tone, taskStatusLabel } from '../../view/status-label.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { cell, type Line, type Span, type Style, selectedLine, span } from './terminal/text.ts';

@@ -1,7 +1,7 @@
-import type { TaskJson } from '../../facts/task-json.ts';
-import { createNameLookup } from '../../facts/task-text.ts';
-import { createTitleFormatter } from '../../facts/titles.ts';
 import type { PeersJson, StatusJson } from '../../peer/control/shapes.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { createNameLookup } from '../../view/task-text.ts';
+import { createTitleFormatter } from '../../view/titles.ts';
 import { onKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';

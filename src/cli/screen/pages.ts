@@ -1,6 +1,6 @@
 import { wrap } from '../../base/width.ts';
+import { historyLines, peerDetailLines, taskDetailLines } from './details.ts';
 import { type ScreenState, selectedPeer, selectedTask } from './state.ts';
-import { historyLines, peerDetailLines, taskDetailLines } from './story.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
 /** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, and the help. */

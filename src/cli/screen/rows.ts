@@ -1,8 +1,8 @@
-import { allocateLines, type Group, type GroupName, groupTasks } from '../../facts/groups.ts';
-import type { PeerJson } from '../../facts/peer-json.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import type { PeerNameLookup } from '../../facts/task-text.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
+import { allocateLines, type Group, type GroupName, groupTasks } from '../../view/groups.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import type { PeerNameLookup } from '../../view/task-text.ts';
 import type { ListRow } from './list.ts';
 
 export type TaskRow =

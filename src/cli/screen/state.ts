@@ -1,8 +1,8 @@
-import type { Group } from '../../facts/groups.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded, type PeerNameLookup } from '../../facts/task-text.ts';
-import type { TitleFormatter } from '../../facts/titles.ts';
 import type { PeersJson } from '../../peer/control/shapes.ts';
+import type { Group } from '../../view/groups.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded, type PeerNameLookup } from '../../view/task-text.ts';
+import type { TitleFormatter } from '../../view/titles.ts';
 import type { Cursor } from './list.ts';
 import { endLineOf, type LogBuffer } from './log.ts';
 import type { PeerRow, TaskRow } from './rows.ts';

@@ -1,6 +1,7 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
 import { shorten, widthOf, wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { peerDetailLines, taskDetailLines } from './details.ts';
 import { layoutOf } from './layout.ts';
 import { peerTable, taskList, taskPosition } from './lists.ts';
 import { pageLines } from './pages.ts';
@@ -13,7 +14,6 @@ import {
   selectedTask,
   visibleLog,
 } from './state.ts';
-import { peerDetailLines, taskDetailLines } from './story.ts';
 import { fitLine, type Line, plainText, selectedLine, span } from './terminal/text.ts';
 
 /** Renders the whole screen: exactly `rows` lines, none wider than `columns`. */

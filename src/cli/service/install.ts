@@ -5,15 +5,15 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { defaultCommandTimeoutMs, run } from '../../base/run.ts';
-import { cliPath } from '../../daemon/program/own-program.ts';
+import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { readSecret } from '../../peer/home/files.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
+import { detectServiceManager, findOtherOwner, otherOwnerText } from './detect-manager.ts';
 import { mergeEnvironmentFile, parseVariableNames } from './environment.ts';
-import { detectServiceManager, findOtherOwner, otherOwnerText } from './manager.ts';
 import type { ServiceManager } from './service-manager.ts';
 import { generateStartScript, ServiceFiles } from './start-script.ts';
 

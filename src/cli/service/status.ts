@@ -1,7 +1,7 @@
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
-import type { JsonOutput } from '../output/printed.ts';
-import { findOtherOwner } from './manager.ts';
+import type { JsonOutput } from '../output/json-output.ts';
+import { findOtherOwner } from './detect-manager.ts';
 import type { ServiceManager } from './service-manager.ts';
 
 export type ServiceStatus = JsonOutput['service status'];

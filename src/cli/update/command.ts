@@ -30,9 +30,9 @@ ends, crashes or hangs on its first day, the peer goes back to the one before. A
 version that you install with npm later replaces both.`,
     )
     .action(async (source: string, { all, yes, json }: Flags) => {
-      const { installPackage, activateVersion } = await import('./here.ts');
+      const { installPackage, activateVersion } = await import('./update-local.ts');
       if (all === true) {
-        const { confirm, countPcs, formatRolloutResult, updateAll } = await import('./everywhere.ts');
+        const { confirm, countPcs, formatRolloutResult, updateAll } = await import('./update-all.ts');
         const pcCountText = pluralize(await countPcs(context), 'PC');
         const added = await installPackage(context, source, async (packageInfo) => {
           if (yes === true) return;

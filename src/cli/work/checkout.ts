@@ -1,15 +1,15 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded } from '../../facts/task-text.ts';
 import { git } from '../../git/git.ts';
-import { hasCommit, splitNul } from '../../git/git-answers.ts';
+import { hasCommit, splitNul } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { type TakeReply, takeReplySchema, type WorkJson } from '../../peer/control/work-shapes.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultName, readSavedName } from '../../peer/home/name.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/task-here.ts';
-import type { JsonOutput } from '../output/printed.ts';
+import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../values.ts';
 import type { CheckoutFlags } from './checkout.ts';
 
 export function addDiffCommand(program: Command, context: Context): void {

@@ -1,8 +1,6 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded } from '../../facts/task-text.ts';
 import { type GitOptions, git } from '../../git/git.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
@@ -10,6 +8,8 @@ import { initBare } from '../../git/mirror.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { WorkJson } from '../../peer/control/work-shapes.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
 import type { Context } from '../context.ts';
 import { findRemoteFor } from './repository.ts';
 import {

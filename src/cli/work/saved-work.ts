@@ -2,8 +2,6 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatElapsed, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { isEnded } from '../../facts/task-text.ts';
 import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { type BundlePack, splitBundle } from '../../git/local/bundle-pack.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
@@ -12,6 +10,8 @@ import { type WorkJson, workJsonSchema } from '../../peer/control/work-shapes.ts
 import { locateHome } from '../../peer/home/home.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
 import type { Context } from '../context.ts';
 import { taskName } from '../output/task-name.ts';
 import { isRemoteError, type RepositoryRemote, withRemote } from './repository.ts';

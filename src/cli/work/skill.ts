@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
-import type { JsonOutput } from '../output/printed.ts';
+import type { JsonOutput } from '../output/json-output.ts';
 
 export function addSkillCommand(program: Command, context: Context): void {
   program

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { PriceList } from '../../agents/executors/api-proxy/prices.ts';
 import {
   type ChosenAgents,
   chooseAgents,
@@ -7,7 +8,6 @@ import {
   formatExecutor,
   type Reviewer,
 } from '../../agents/executors/choose.ts';
-import { PriceList } from '../../agents/executors/gate/prices.ts';
 import { readCatalogue, type SpecialistCatalogue, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
@@ -28,11 +28,11 @@ import { formatProblem as problemLine } from '../../peer/problems.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
-import { findCommandProblem } from '../command-program.ts';
 import { loadNormalizedConfig } from '../config.ts';
 import type { Offer } from '../offer.ts';
 import { missingSpecialistWarning } from '../specialists.ts';
 import { resolveStartOptions, type StartFlags, type StartOptions } from '../start-options.ts';
+import { findCommandProblem } from '../validate-command.ts';
 import { webhookSecret } from '../watching/webhooks.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from './finding.ts';
 import { noAgentsWithoutSandbox } from './lost-sandbox.ts';

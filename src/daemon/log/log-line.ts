@@ -1,7 +1,7 @@
 import { formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { storyText } from '../../facts/cause-text.ts';
-import { eventWord } from '../../facts/task-text.ts';
 import type { StoryEvent } from '../../protocol/summary.ts';
+import { storyText } from '../../view/cause-text.ts';
+import { eventWord } from '../../view/task-text.ts';
 
 type LogFields = Readonly<Record<string, unknown>>;
 

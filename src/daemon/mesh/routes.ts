@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import type { MemberView } from '../../peer/core/step/io.ts';
-import { encodeInvitation } from '../../peer/network/door/invitation.ts';
+import { encodeInvitation } from '../../peer/network/handshake/invitation.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { compareStrings } from '../../protocol/values/ids.ts';
-import type { Rollout } from '../program/rollout.ts';
-import type { MeshFileWriter } from './mesh-keeper.ts';
+import type { Rollout } from '../updater/rollout.ts';
+import type { MeshFileWriter } from './mesh-file-writer.ts';
 
 export const membersPath = '/api/members';
 export const invitationsPath = '/api/invitations';

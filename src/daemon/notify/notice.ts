@@ -1,8 +1,8 @@
 import { clipText, sanitizeLine } from '../../base/console-text.ts';
-import { taskSubjectOf } from '../../facts/follow-ups.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { answerHint, webUrlOf } from '../../facts/task-text.ts';
-import { explainWait, isWaitingForUser } from '../../facts/why-it-waits.ts';
+import { taskSubjectOf } from '../../view/follow-ups.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { answerHint, webUrlOf } from '../../view/task-text.ts';
+import { explainWait, isWaitingForUser } from '../../view/wait-reason.ts';
 
 /** The task events that trigger a notification. Each is sent at most once per task, and only in this order. */
 export const NoticeEvents = ['waiting', 'failed', 'finished', 'closed', 'merged'] as const;

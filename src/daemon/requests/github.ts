@@ -1,10 +1,10 @@
 import type { Context } from 'hono';
 import { z } from 'zod';
+import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
-import { checkTarget } from '../../agents/intake/place.ts';
 import { checkToken, hasLogin } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
-import { checkPermissions } from '../../github/api/rights.ts';
+import { checkPermissions } from '../../github/api/permissions.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { findIssue } from '../../github/blocked/blockers.ts';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';

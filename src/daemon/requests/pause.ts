@@ -1,13 +1,13 @@
 import { rm } from 'node:fs/promises';
 import { formatLocalTime } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
-import { isoTime } from '../../facts/cause-text.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import type { Log } from '../../peer/driver.ts';
 import { readIfExists, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
+import { isoTime } from '../../view/cause-text.ts';
 
 /**
  * Creates the callback that persists a pause across restarts. The file contains the end time, or is empty for an

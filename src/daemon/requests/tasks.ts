@@ -1,8 +1,8 @@
+import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
-import { checkTarget } from '../../agents/intake/place.ts';
 import { parseIssue } from '../../agents/intake/repository.ts';
 import { CliError } from '../../base/exit.ts';
-import { expectedFolder, parseSubfolder } from '../../base/files/inner-folder.ts';
+import { expectedFolder, parseSubfolder } from '../../base/files/subfolder.ts';
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { ForgeError } from '../../github/api/errors.ts';

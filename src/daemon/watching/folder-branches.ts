@@ -1,9 +1,9 @@
-import { attentionPeriodMs } from '../../facts/groups.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
+import { attentionPeriodMs } from '../../view/groups.ts';
 
 /**
  * Reports to the mesh which result branches the user has merged or deleted. Covers the branches that this PC published

@@ -10,7 +10,7 @@ import { findLoginProblem } from '../../github/logins/login.ts';
 import { fetchBacklog } from '../../github/watch/backlog.ts';
 import { WatchClient } from '../../github/watch/client.ts';
 import type { WebhookDelivery } from '../../github/watch/events.ts';
-import { prepareWatch } from '../../github/watch/preparation.ts';
+import { prepareWatch } from '../../github/watch/prepare-watch.ts';
 import { type Clock, Watcher } from '../../github/watch/watcher.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { WatchJson } from '../../peer/control/watch-shapes.ts';
@@ -22,7 +22,7 @@ import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { reportBranchStates } from './folder-branches.ts';
-import type { IdlePullCache } from './resting-pulls.ts';
+import type { IdlePullCache } from './idle-pull-cache.ts';
 import { reportUnwatchedPulls } from './unwatched-pulls.ts';
 import { type SubmitOutcome, WatchedIssues } from './watched-issues.ts';
 

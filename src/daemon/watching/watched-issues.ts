@@ -2,7 +2,6 @@ import { formatOriginTask } from '../../agents/attempt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';
-import { pullTrackingMs } from '../../facts/groups.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../github/follow-up/pull-mesh.ts';
@@ -27,8 +26,9 @@ import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
 import { extractPullKeyPrefix, issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { pullTrackingMs } from '../../view/groups.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type RequestOrigin } from '../requests/draft.ts';
-import type { IdlePullCache } from './resting-pulls.ts';
+import type { IdlePullCache } from './idle-pull-cache.ts';
 
 /**
  * The submitted task, or the reason for the refusal. `isFull` means that the submission can succeed once other tasks

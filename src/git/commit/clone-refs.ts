@@ -1,6 +1,6 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readRegularFile } from '../../base/files/plain-file.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { sanitizeForForge, sanitizeLineForForge } from '../../base/harmless.ts';
 import { clip } from '../../base/lines.ts';
+import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { gitOutput } from '../git-answers.ts';
+import { gitOutput } from '../git-queries.ts';
 import { formatSignOff, stripSignOff } from './sign-off.ts';
 
 /** If signing takes longer, the signing tool is probably waiting for a passphrase. */

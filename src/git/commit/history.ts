@@ -1,6 +1,6 @@
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput, gitSucceeds, splitNul } from '../git-answers.ts';
+import { gitOutput, gitSucceeds, splitNul } from '../git-queries.ts';
 import { findLeaks } from './checks/leaks.ts';
 import { findLargeFiles } from './checks/lfs.ts';
 import { buildCommitMessage, coAuthorTrailers, commitTree, trailersOf } from './commit.ts';

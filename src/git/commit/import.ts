@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { gitOutput } from '../git-answers.ts';
+import { gitOutput } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 import type { LentFile } from './checks/leaks.ts';
 import type { Artifacts } from './staging/artifacts.ts';

@@ -3,7 +3,7 @@ import { lstat, readlink } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, extname, join } from 'node:path';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
-import { gitOutput } from '../git-answers.ts';
+import { gitOutput } from '../git-queries.ts';
 import { findUnpublishedFiles } from './checks/unpublished.ts';
 import { isTestFile } from './checks/weakened-tests.ts';
 import { importObjects, publishGitOptions } from './import.ts';

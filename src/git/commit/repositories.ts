@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { type GitOptions, git } from '../git.ts';
-import { gitSucceeds, splitNul } from '../git-answers.ts';
+import { gitSucceeds, splitNul } from '../git-queries.ts';
 import { addedWords } from './checks/unpublished.ts';
 import { isPristineClone, readWorktrees, type Worktree } from './clone-refs.ts';
 import { publishGitOptions, type WorkRequest } from './import.ts';

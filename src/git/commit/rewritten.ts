@@ -4,7 +4,7 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { withoutConversion } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull, gitSucceeds, hasCommit, splitNul } from '../git-answers.ts';
+import { gitOutput, gitOutputOrNull, gitSucceeds, hasCommit, splitNul } from '../git-queries.ts';
 import { buildCommitMessage, commitTree, readChecks, trailersOf } from './commit.ts';
 import { publishGitOptions } from './import.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';

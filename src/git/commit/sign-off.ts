@@ -1,6 +1,6 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput } from '../git-answers.ts';
+import { gitOutput } from '../git-queries.ts';
 
 interface Signer {
   readonly name: string;

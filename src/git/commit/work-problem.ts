@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { gitOutput, gitSucceeds, hasCommit } from '../git-answers.ts';
+import { gitOutput, gitSucceeds, hasCommit } from '../git-queries.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
 import { type GitOperation, type Head, readOperation, readTips, type Tip } from './clone-refs.ts';

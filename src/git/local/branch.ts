@@ -1,6 +1,6 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull, gitSucceeds } from '../git-answers.ts';
+import { gitOutput, gitOutputOrNull, gitSucceeds } from '../git-queries.ts';
 import { type LocalClone, resolveCommit } from './clone.ts';
 
 export interface CheckoutResult {

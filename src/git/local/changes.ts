@@ -1,10 +1,10 @@
 import { lstat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { defaultExcludes } from '../commit/staging/default-excludes.ts';
 import { changedPaths } from '../commit/staging/index-files.ts';
-import { defaultExcludes } from '../commit/staging/never-work.ts';
 import { git } from '../git.ts';
-import { gitOutput, splitNul } from '../git-answers.ts';
+import { gitOutput, splitNul } from '../git-queries.ts';
 import { type LocalClone, resolveCommit } from './clone.ts';
 
 /** The uncommitted changes in a user's clone. */

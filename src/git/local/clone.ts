@@ -1,6 +1,6 @@
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull } from '../git-answers.ts';
+import { gitOutput, gitOutputOrNull } from '../git-queries.ts';
 
 /** The clone or linked worktree that a user works in. git runs there with the user's config, but without hooks. */
 export interface LocalClone {

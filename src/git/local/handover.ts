@@ -7,7 +7,7 @@ import { commitSession, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull, joinNul, splitNul } from '../git-answers.ts';
+import { gitOutput, gitOutputOrNull, joinNul, splitNul } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 import type { UncommittedChanges } from './changes.ts';
 import { cloneStateError, type LocalClone } from './clone.ts';

@@ -1,7 +1,7 @@
 import { rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { readRegularFile } from '../../base/files/plain-file.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { type Artifacts, noArtifacts } from '../commit/staging/artifacts.ts';

@@ -2,13 +2,13 @@ import { join } from 'node:path';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { cloneGitOptions, cloneMirror } from '../clone.ts';
+import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { type IndexFile, listTreeFiles } from '../commit/staging/index-files.ts';
-import { writeDefaultExcludes } from '../commit/staging/never-work.ts';
 import { cloneSubmodules } from '../commit/submodules.ts';
 import { type GitRemote, git, redact } from '../git.ts';
-import { gitOutputOrNull } from '../git-answers.ts';
+import { gitOutputOrNull } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
-import type { WorkspaceContext } from './workspace-parts.ts';
+import type { WorkspaceContext } from './workspace-context.ts';
 
 /** The commit before the change, used to compare test results. */
 export interface Baseline {

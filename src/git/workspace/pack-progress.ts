@@ -7,7 +7,7 @@ import { saveSnapshot } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
 import { removeBlockingFifos, removeFolder } from '../folders.ts';
-import type { PackedWork, SaveOptions } from './workspace-parts.ts';
+import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
 export interface PackProgressRequest {
   /** An empty folder for the bundle. `request.scratch` is created inside it. */

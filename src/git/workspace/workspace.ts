@@ -18,7 +18,7 @@ import { attemptPaths, makeReadable, removeFolder, sizeOnDisk, withFilesMovedAsi
 import { type Base, hasBranch, type MirrorHandle } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type PristineClone, withPristineClone } from './baseline.ts';
-import { createDisposableClone, type DisposableClone } from './copy.ts';
+import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
 import { packProgress } from './pack-progress.ts';
 import { removeIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
@@ -29,7 +29,7 @@ import {
   type RestoredWork,
   type SaveOptions,
   type WorkspaceContext,
-} from './workspace-parts.ts';
+} from './workspace-context.ts';
 
 /**
  * The folder of one attempt. Contains the agent's clone, the executor's files and, after the agent has exited, the bare

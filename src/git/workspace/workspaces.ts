@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { awaitAll } from '../../base/all-ended.ts';
+import { awaitAll } from '../../base/await-all.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { startBranchOf, type Task } from '../../protocol/record.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
@@ -11,8 +11,8 @@ import { readChecks } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { findForcePushedTip } from '../commit/rewritten.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
+import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { changedPaths, listTreeFiles } from '../commit/staging/index-files.ts';
-import { writeDefaultExcludes } from '../commit/staging/never-work.ts';
 import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { cloneSubmodules } from '../commit/submodules.ts';
 import { attemptPaths, removeFolder, tryRemoveFolder } from '../folders.ts';
@@ -20,12 +20,12 @@ import { GitError, type GitRemote } from '../git.ts';
 import { fetchCommit, type Mirror, type Mirrors } from '../mirror.ts';
 import { prepareWorkTree } from '../pull-branch.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
-import { pruneRetainedWorkspaces, retainWorkspace } from './kept.ts';
-import { packRetainedWork } from './kept-work.ts';
+import { packRetainedWork } from './pack-retained.ts';
+import { pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
 import { createRunningFolder, removeIfEmpty, visibleFolder } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { Workspace } from './workspace.ts';
-import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-parts.ts';
+import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-context.ts';
 
 export interface OpenWorkspaceRequest extends Attempt {
   readonly remote: GitRemote;

@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { nullIfInaccessible, parseResponse } from './answers.ts';
+import { nullIfInaccessible, parseResponse } from './responses.ts';
 
 /** `parameters` is optional: many rules, such as `deletion`, have none. */
 const ruleSchema = z.object({ type: z.string(), parameters: z.unknown().optional(), ruleset_id: z.int().optional() });

@@ -2,10 +2,10 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { nullIfNotFound, parseResponse } from './answers.ts';
 import { createOctokit, type GitHubRetryOptions } from './github-http.ts';
 import { runGraphql } from './graphql.ts';
 import { IssueClient } from './issue-client.ts';
+import { nullIfNotFound, parseResponse } from './responses.ts';
 import type { GitHubSettings } from './settings.ts';
 
 export type { RepositoryName } from '../logins/login.ts';

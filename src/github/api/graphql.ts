@@ -2,8 +2,8 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
+import { parseResponse } from './responses.ts';
 
 interface GraphqlQuery<T> {
   readonly query: string;

@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
+import { parseResponse } from './responses.ts';
 
 const userSchema = z.object({ login: z.string() }).nullable();
 

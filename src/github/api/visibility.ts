@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { nullIfInaccessible, parseResponse } from './answers.ts';
+import { nullIfInaccessible, parseResponse } from './responses.ts';
 
 export const slugOf = ({ owner, name }: RepositoryName): string => `${owner}/${name}`;
 export const isSameRepository = (a: RepositoryName, b: RepositoryName): boolean =>

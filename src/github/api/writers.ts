@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
-import { nullIfNotFound, parseResponse } from './answers.ts';
 import { ForgeError } from './errors.ts';
+import { nullIfNotFound, parseResponse } from './responses.ts';
 
 /**
  * GitHub maps the maintain role to `write` and the triage role to `read`. Custom organization roles also map to one of

@@ -17,7 +17,7 @@ export async function fetchOpenBlockers(
   { owner, name: repo }: RepositoryName,
   issue: number,
 ): Promise<readonly string[]> {
-  const { parseResponse, nullIfNotFound } = await import('../api/answers.ts');
+  const { parseResponse, nullIfNotFound } = await import('../api/responses.ts');
   const params = { owner, repo, issue_number: issue, per_page: 100 };
   // Older versions of GitHub Enterprise have neither endpoint.
   const responses = await Promise.all([
@@ -57,7 +57,7 @@ export async function findIssue(
     import('../api/github-http.ts'),
     import('../api/settings.ts'),
     import('../api/errors.ts'),
-    import('./solutions.ts'),
+    import('./closing-pulls.ts'),
   ]);
   const settings = gitHubSettings(env);
   const octokit = createOctokit(settings);

@@ -2,17 +2,17 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { isBranchForIssue } from '../../protocol/record.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import { parseResponse } from '../api/answers.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
+import { parseResponse } from '../api/responses.ts';
 import { canQuoteAcross } from '../api/visibility.ts';
 import { Writers } from '../api/writers.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../report/marker.ts';
 import type { IssueRound } from '../watch/triggers.ts';
 import { fetchOpenBlockers } from './blockers.ts';
-import { fetchClosingPulls } from './solutions.ts';
+import { fetchClosingPulls } from './closing-pulls.ts';
 
 const issuesSchema = z.array(
   z.object({ number: z.int().positive(), comments: z.int(), pull_request: z.unknown().optional() }),

@@ -1,11 +1,11 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { parseResponse } from '../api/answers.ts';
 import { fetchBranchRules, ruleParameters } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';
+import { parseResponse } from '../api/responses.ts';
 import { isRemovedByQueue } from './merge-queue.ts';
 import type { OpenPull } from './open-pull.ts';
 

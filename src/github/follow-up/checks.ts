@@ -1,9 +1,9 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
-import { nullIfInaccessible, parseResponse } from '../api/answers.ts';
 import { fetchMergeRules, type MergeRules } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
+import { nullIfInaccessible, parseResponse } from '../api/responses.ts';
 import { visibleText } from '../issue-text.ts';
 import type { FailedCheck, PullCheck } from './open-pull.ts';
 import { extractStepLog, stepSchema } from './step-log.ts';

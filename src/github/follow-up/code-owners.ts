@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { nullIfInaccessible } from '../api/answers.ts';
 import { runGraphql } from '../api/graphql.ts';
+import { nullIfInaccessible } from '../api/responses.ts';
 import type { OpenPull } from './open-pull.ts';
 
 /** Team names come from the REST API, because any team field in GraphQL needs permission to read the organization. */

@@ -9,9 +9,9 @@ import { isEndedPull, type PullClient, toPullView } from './client.ts';
 import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
 import { digestOf, type PullFingerprint } from './overview.ts';
 import { runPlan } from './plan/loop.ts';
+import { findMergeBlockers } from './plan/merge-blockers.ts';
 import { isNextToMerge } from './plan/plan.ts';
 import { type ActionResult, emptyPullCache, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
-import { findMergeBlockers } from './plan/waits.ts';
 import {
   controlIssueOf,
   type FollowedRepository,

@@ -1,9 +1,9 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { nullIfInaccessible } from '../api/answers.ts';
 import { runGraphql } from '../api/graphql.ts';
 import type { ApiIssueEvent } from '../api/issue-client.ts';
+import { nullIfInaccessible } from '../api/responses.ts';
 import type { OpenPull } from './open-pull.ts';
 
 /** The removal of a pull request from the merge queue. */

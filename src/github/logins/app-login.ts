@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import type { createAppAuth } from '@octokit/auth-app';
 import type { Octokit } from '@octokit/rest';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { readText } from '../../base/typed/text-file.ts';
+import { readText } from '../../base/user-input/text-file.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { Fetch } from '../api/proxy.ts';
 import type { GitHubLogin, RepositoryName } from './login.ts';

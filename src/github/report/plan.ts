@@ -1,4 +1,4 @@
-import { isEnded } from '../../facts/task-text.ts';
+import { isEnded } from '../../view/task-text.ts';
 import { isBlockedComment, progressMarker } from './marker.ts';
 import { formatProgress, type ReportedTask, type WorkerNameLookup } from './progress-text.ts';
 

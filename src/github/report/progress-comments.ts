@@ -1,12 +1,12 @@
 import { isTransient } from '../../base/retry.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
-import { nullIfNotFound } from '../api/answers.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { GitHub, RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
+import { nullIfNotFound } from '../api/responses.ts';
 import { Writers } from '../api/writers.ts';
 import type { Clock } from '../watch/watcher.ts';
 import { isProgressComment } from './marker.ts';

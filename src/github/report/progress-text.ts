@@ -1,9 +1,9 @@
 import { oneLine } from '../../base/lines.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
-import { modelsText } from '../../facts/task-text.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { modelsText } from '../../view/task-text.ts';
 import { sanitizeSummary } from '../text/summary.ts';
 
 /** The data that a progress comment shows. */

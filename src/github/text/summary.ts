@@ -1,6 +1,6 @@
-import { sanitizeCodeForForge, sanitizeForForge } from '../../base/harmless.ts';
 import { clip } from '../../base/lines.ts';
-import { toCodeBlock } from './fenced.ts';
+import { sanitizeCodeForForge, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
+import { toCodeBlock } from './code-block.ts';
 import { stripInvisible } from './invisible.ts';
 import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 

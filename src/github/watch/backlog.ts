@@ -2,10 +2,10 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
-import { parseResponse } from '../api/answers.ts';
 import type { RepositoryName } from '../api/github.ts';
+import { parseResponse } from '../api/responses.ts';
 import { fetchPermission } from '../api/writers.ts';
-import { findRefusalReason } from '../who-may-start.ts';
+import { findRefusalReason } from '../authorization.ts';
 import { fromListedEvent, type IssueEvent, listedEventSchema } from './events.ts';
 import { type TriggerEvent, toTrigger } from './triggers.ts';
 

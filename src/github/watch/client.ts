@@ -3,14 +3,14 @@ import { z } from 'zod';
 import { formatLocalTime } from '../../base/console-text.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
-import { nullIfNotFound, parseResponse } from '../api/answers.ts';
 import { ForgeError } from '../api/errors.ts';
+import { installEtagCache } from '../api/etag-cache.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { createOctokit } from '../api/github-http.ts';
 import { IssueClient } from '../api/issue-client.ts';
 import { type Quota, quotasOf, type RateLimit } from '../api/quota.ts';
+import { nullIfNotFound, parseResponse } from '../api/responses.ts';
 import type { GitHubSettings } from '../api/settings.ts';
-import { installEtagCache } from '../api/unchanged.ts';
 import { fetchPermission, type Permission, requireWriteAccess } from '../api/writers.ts';
 import { BlockedClient } from '../blocked/client.ts';
 import { PullClient } from '../follow-up/client.ts';
@@ -18,7 +18,7 @@ import { answerMarker } from '../report/marker.ts';
 import { fetchIssueEvents } from './backlog.ts';
 import { commentSchema, type IssueEvent, type ListedEvent, listedEventSchema, type WatchedComment } from './events.ts';
 import type { FeedSource, Page } from './feed.ts';
-import { findIssueRepository, isSolved } from './presence.ts';
+import { findIssueRepository, isSolved } from './issue-status.ts';
 
 const pageSize = 100;
 

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { TriggerEvent } from './triggers.ts';
 
 type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;

@@ -1,24 +1,24 @@
 import { isTransient } from '../../base/retry.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import type { Permission } from '../api/writers.ts';
+import { hasWriteAccess } from '../authorization.ts';
 import { BlockedIssues } from '../blocked/blocked-issues.ts';
-import { PullCommands } from '../follow-up/asked-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
+import { PullCommands } from '../follow-up/pull-commands.ts';
 import { withFormerName } from '../former-name.ts';
 import { isOwnComment } from '../text/replies.ts';
-import { hasWriteAccess } from '../who-may-start.ts';
 import type { WatchClient } from './client.ts';
 import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type WatchedComment } from './events.ts';
 import { Feed } from './feed.ts';
-import { type EventContext, handleEvents } from './handle.ts';
+import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { type PeerCommand, parsePeerCommand } from './peer-lines.ts';
+import { type PeerCommand, parsePeerCommand } from './peer-command.ts';
 import { relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 
 /** How long a user's permission is cached. */

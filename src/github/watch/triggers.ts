@@ -3,7 +3,7 @@ import type { Watch } from '../../protocol/watch.ts';
 import { isMeshComment } from '../report/marker.ts';
 import { isOwnComment } from '../text/replies.ts';
 import type { Account, IssueEvent } from './events.ts';
-import { parsePeerCommand } from './peer-lines.ts';
+import { parsePeerCommand } from './peer-command.ts';
 
 /** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
 export interface TriggerEvent {

@@ -5,9 +5,9 @@ import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 import { spawn } from '../../base/supervisor.ts';
-import type { CostsJson } from '../../facts/costs.ts';
-import { backfillStatuses } from '../../facts/status.ts';
-import type { TaskJson } from '../../facts/task-json.ts';
+import type { CostsJson } from '../../view/costs.ts';
+import { backfillStatuses } from '../../view/status.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import type { HomeError } from '../home/errors.ts';
 import { notAFolderError } from '../home/home.ts';
 import { ControlError } from './errors.ts';
@@ -37,8 +37,8 @@ const { request } = process.getBuiltinModule('node:http');
 
 /** The schemas are loaded lazily: loading takes longer than most requests, and shell completion does not need them. */
 const loadSchemas = () => import('./shapes.ts');
-const loadTaskSchema = () => import('../../facts/task-json.ts');
-const loadCostsSchema = () => import('../../facts/costs.ts');
+const loadTaskSchema = () => import('../../view/task-json.ts');
+const loadCostsSchema = () => import('../../view/costs.ts');
 const loadWatchSchemas = () => import('./watch-shapes.ts');
 
 /** Exceeds the peer's own timeout for a submit or cancel. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Context } from 'hono';
 import { streamSSE } from 'hono/streaming';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { PeerEvent } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { foundTaskJson, storyJson } from './json.ts';

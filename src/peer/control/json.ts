@@ -1,8 +1,4 @@
 import { peerPid } from '../../base/process-context.ts';
-import { causeText, isoTime, stallText, storyText } from '../../facts/cause-text.ts';
-import type { PeerJson } from '../../facts/peer-json.ts';
-import { withStatus } from '../../facts/status.ts';
-import type { BidJson, TaskJson } from '../../facts/task-json.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
@@ -21,14 +17,18 @@ import { compareStrings, type WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/names.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
+import { causeText, isoTime, stallText, storyText } from '../../view/cause-text.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
+import { withStatus } from '../../view/status.ts';
+import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import type { PeerView, SpendView, Stall, TaskView } from '../core/step/io.ts';
 import { findRoundLinks, noRoundLinks, type RoundLinks } from '../core/tasks/rounds.ts';
 import type { View } from '../core/view.ts';
 import { formatProblem } from '../problems.ts';
 import type { PeerService } from '../service.ts';
-import { refreshStall } from './foreseen.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './shapes.ts';
+import { refreshStall } from './stall.ts';
 import { stubWatchService, type WatchService, watchesJson, watchProblems } from './watches.ts';
 
 export type { StatusJson } from './shapes.ts';

@@ -1,5 +1,5 @@
 import { clipText, sanitizeLine } from '../../base/console-text.ts';
-import { parseReference } from '../../base/typed/reference.ts';
+import { parseReference } from '../../base/user-input/reference.ts';
 import { isTerminal, type TaskResult, type TaskState } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';

@@ -1,4 +1,4 @@
-import { TaskStates } from '../../facts/task-json.ts';
+import { TaskStates } from '../../view/task-json.ts';
 import type { PeerService } from '../service.ts';
 import { nodeJson, peersJson } from './json.ts';
 

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { peerJsonSchema } from '../../facts/peer-json.ts';
-import { costUsd, taskJsonSchema, time } from '../../facts/task-json.ts';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
+import { peerJsonSchema } from '../../view/peer-json.ts';
+import { costUsd, taskJsonSchema, time } from '../../view/task-json.ts';
 import { ControlErrorCodes } from './errors.ts';
 import { watchesJsonSchema } from './watch-shapes.ts';
 

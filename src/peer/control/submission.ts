@@ -4,10 +4,10 @@ import { type Draft, localDraftSchema } from '../../protocol/record.ts';
 import { hostIdSchema, type PeerId, type TaskId } from '../../protocol/values/ids.ts';
 import type { Reply } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
-import { waitUntil } from '../until.ts';
-import { predictStall } from './foreseen.ts';
+import { waitUntil } from '../wait-until.ts';
 import { foundTaskJson } from './json.ts';
 import { type FoundTask, findTaskById } from './lookup.ts';
+import { predictStall } from './stall.ts';
 
 /**
  * The body of `POST /api/tasks` as the CLI sends it. Kept out of `shapes.ts`, which every command loads, because the

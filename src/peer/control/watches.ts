@@ -3,7 +3,7 @@ import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
-import { waitUntil } from '../until.ts';
+import { waitUntil } from '../wait-until.ts';
 import { ControlError, readJsonBody, validateRequest } from './errors.ts';
 import {
   unwatchRequestSchema,

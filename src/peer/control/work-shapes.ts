@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { time } from '../../facts/task-json.ts';
 import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
+import { time } from '../../view/task-json.ts';
 import { submittedSchema } from './shapes.ts';
 
 /** A task's saved work. The requests in this file contain local paths, so only the control socket serves them. */

@@ -6,7 +6,7 @@ import { compareMaybeStamps } from '../../protocol/summary.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { MonoMs, TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { ElectorDeps } from './electors/parts.ts';
+import type { ElectorDeps } from './electors/deps.ts';
 import type { Seats } from './electors/seats.ts';
 import type { Leaders } from './leader/leaders.ts';
 import type { Step } from './step/step.ts';

@@ -1,17 +1,17 @@
 import { z } from 'zod';
 import { parseDurationMs } from '../../base/duration.ts';
-import { formatFileLocation } from '../../base/typed/text-file.ts';
+import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { expectedModel } from '../../protocol/values/names.ts';
 import { modelSchema, nameSchema, specialtySchema } from '../../protocol/values/schemas.ts';
 import { parseHttpAddress, toMultiaddr } from './address.ts';
 import { Executors, NamedExecutors, SandboxModes } from './choices.ts';
-import { normalizeConfig } from './config-liberties.ts';
-import { formatConfigIssue, formatIgnoredSettings } from './config-words.ts';
+import { findClosestWord } from './closest-word.ts';
+import { formatConfigIssue, formatIgnoredSettings } from './config-messages.ts';
+import { normalizeConfig } from './config-normalize.ts';
 import { readTextIfExists } from './files.ts';
 import type { Home } from './home.ts';
 import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
-import { findClosestWord } from './nearest.ts';
 
 /** `host`, `*.host`, or an address, each with or without `:port`. */
 const hostSchema = z

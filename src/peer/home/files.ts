@@ -4,7 +4,7 @@ import { chmod, link, lstat, open, rename, rm, stat, statfs, writeFile } from 'n
 import { dirname, join } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
-import { type DecodedText, formatFileLocation, readText, TextError } from '../../base/typed/text-file.ts';
+import { type DecodedText, formatFileLocation, readText, TextError } from '../../base/user-input/text-file.ts';
 import { HomeError } from './errors.ts';
 
 /**

@@ -2,7 +2,7 @@ import { access, constants, lstat, mkdir, readdir, readlink, stat } from 'node:f
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
-import { normalizeHomePath } from '../../base/typed/variables.ts';
+import { normalizeHomePath } from '../../base/user-input/variables.ts';
 import { HomeError } from './errors.ts';
 import { errorCodeOf, permissionAdvice, syncFolder } from './files.ts';
 

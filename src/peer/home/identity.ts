@@ -12,7 +12,7 @@ import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { messageOf } from '../../base/exit.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { WriteCount } from '../store/write-count.ts';
 import { HomeError } from './errors.ts';
 import { createAtomically, readSecret, syncFolder } from './files.ts';

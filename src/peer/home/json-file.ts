@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
-import { formatFileLocation } from '../../base/typed/text-file.ts';
+import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { HomeError, type HomeErrorCode } from './errors.ts';
 
 export type SchemaIssue = z.core.$ZodIssue;
@@ -29,7 +29,7 @@ export async function parseJsonFile<T>(path: string, text: string, spec: JsonFil
   const raw = hasDuplicateKey(text) ? undefined : parseJson(text);
   const strictResult = raw === undefined ? null : spec.schema.safeParse(normalize(raw));
   if (strictResult?.success === true && extraIssues(raw).length === 0) return strictResult.data;
-  const { parseLenientJson } = await import('../../base/typed/json.ts');
+  const { parseLenientJson } = await import('../../base/user-input/json.ts');
   const lenient = parseLenientJson(text);
   const value = normalize(lenient.value);
   const { data, error } = spec.schema.safeParse(value);
@@ -80,6 +80,6 @@ function hasDuplicateKey(text: string): boolean {
 
 /** Returns the line number of the value at `path`, or null. */
 export async function findLineNumber(text: string, path: readonly PropertyKey[]): Promise<number | null> {
-  const { parseLenientJson } = await import('../../base/typed/json.ts');
+  const { parseLenientJson } = await import('../../base/user-input/json.ts');
   return parseLenientJson(text).lineOf(path);
 }

@@ -17,15 +17,15 @@ import {
   toRoute,
 } from './dialing/connections.ts';
 import { Dialer } from './dialing/dialer.ts';
-import { type ResolveName, systemLookup } from './dialing/names.ts';
+import { interfaceAddresses, LocalEndpoints } from './dialing/local-endpoints.ts';
 import { OpenPorts } from './dialing/open-ports.ts';
-import { interfaceAddresses, LocalEndpoints } from './dialing/own-ends.ts';
-import { type Admission, admitAll } from './door/admission.ts';
-import { sendJoinRequest } from './door/door.ts';
-import { Keyring } from './door/keyring.ts';
+import { type ResolveName, systemLookup } from './dialing/resolve-address.ts';
 import type { NetworkLog } from './events.ts';
 import { isPortInUse, listenError, withCrashOnError } from './failures.ts';
 import { limitGossip } from './gossip.ts';
+import { type Admission, admitAll } from './handshake/admission.ts';
+import { sendJoinRequest } from './handshake/join-handshake.ts';
+import { Keyring } from './handshake/keyring.ts';
 import { LanConnector } from './lan.ts';
 import { type Network, type NetworkHandler, type Topic, Topics } from './network.ts';
 import { createNode, type MeshNode, topicName, topicOf } from './node.ts';

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
-import type { Admission } from './door/admission.ts';
+import type { Admission } from './handshake/admission.ts';
 import type { ConnectionObstacle } from './obstacles.ts';
 
 /**

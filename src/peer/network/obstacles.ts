@@ -1,5 +1,5 @@
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { toSocketAddress } from './address.ts';
 import type { PeerAnnouncement } from './discovery/mdns.ts';
 

@@ -3,8 +3,8 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
 import { isInside } from '../../git/folders.ts';
-import { gitOutput } from '../../git/git-answers.ts';
-import { registerFileSecrets } from './learn-file.ts';
+import { gitOutput } from '../../git/git-queries.ts';
+import { registerFileSecrets } from './register-file-secrets.ts';
 
 /** Size limit of a lent file. Ample for any config or key file. */
 const maxBytes = 1024 * 1024;

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
+import type { FreeBytes } from '../../git/disk-space.ts';
 import { isInside, removeFolder, sizeOnDisk } from '../../git/folders.ts';
-import type { FreeBytes } from '../../git/space.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 
 /**

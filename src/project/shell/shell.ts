@@ -6,7 +6,12 @@ import { stripControlCharacters } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
 import { tryRemoveFolder } from '../../git/folders.ts';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
-import { formatElapsed, type LimitedExit, runWithTimeLimits, type TimeLimits } from '../../sandbox/limits/limited.ts';
+import {
+  formatElapsed,
+  type LimitedExit,
+  runWithTimeLimits,
+  type TimeLimits,
+} from '../../sandbox/limits/time-limits.ts';
 import { agentEnvironment } from '../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';

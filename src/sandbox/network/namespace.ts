@@ -3,8 +3,8 @@ import { Socket as UdpSocket } from 'node:dgram';
 import { Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { findNodeExecutable } from '../../base/node-program.ts';
-import { resolveInstalledFile } from '../processes/own-files.ts';
+import { findNodeExecutable } from '../../base/node-executable.ts';
+import { resolveInstalledFile } from '../processes/install-snapshot.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { BindRequest, FromBinder } from './binder.ts';
 

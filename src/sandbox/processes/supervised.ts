@@ -7,15 +7,15 @@ import { basename, isAbsolute, join } from 'node:path';
 import { setImmediate as nextRead, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { LineSplitter } from '../../base/lines.ts';
-import { findNodeExecutable } from '../../base/node-program.ts';
+import { findNodeExecutable } from '../../base/node-executable.ts';
 import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { HostFaultError } from '../host-fault-error.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { prepareSystemdScope } from '../limits/scope.ts';
-import { HostFaultError } from '../pc-trouble.ts';
 import { ComposeProjectVariable, composeProjectName } from './containers.ts';
 import type { CommandExit } from './exit.ts';
-import { resolveInstalledFile } from './own-files.ts';
+import { resolveInstalledFile } from './install-snapshot.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { FromSupervisor, ToSupervisor } from './supervisor.ts';
 

@@ -6,7 +6,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
-import { LimitMonitor } from '../limits/limit-watch.ts';
+import { LimitMonitor } from '../limits/limit-monitor.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readMemoryKills } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';

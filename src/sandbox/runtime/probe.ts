@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
-import { findNodeExecutable } from '../../base/node-program.ts';
+import { findNodeExecutable } from '../../base/node-executable.ts';
 import { run } from '../../base/run.ts';
 import { isWithin, tryRealpath } from '../files/visible-files.ts';
 import { RuntimeSandbox, type RuntimeSandboxDeps } from './runtime.ts';

@@ -4,20 +4,20 @@ import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promis
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
-import { findNodeExecutable } from '../../base/node-program.ts';
+import { findNodeExecutable } from '../../base/node-executable.ts';
 import { isLinux } from '../../base/systems/linux.ts';
-import { nodeMounts } from '../files/own-node.ts';
+import { nodeMounts } from '../files/node-mounts.ts';
 import { populateHome } from '../files/private-home.ts';
 import { readRegistrySettings } from '../files/registry-settings.ts';
 import { findPathTools, findToolchains } from '../files/tools.ts';
 import { isWithin, mountSources, tryRealpath } from '../files/visible-files.ts';
+import { HostFaultError } from '../host-fault-error.ts';
 import { AllowList, isLoopback } from '../network/allow-list.ts';
 import { Denials } from '../network/denials.ts';
 import { createDialer, formatTarget, type Lookup } from '../network/dial.ts';
 import { ForwardProxy } from '../network/proxy.ts';
 import { proxyVariableNames } from '../network/proxy-variables.ts';
 import { defaultRegistryHosts } from '../network/registries.ts';
-import { HostFaultError } from '../pc-trouble.ts';
 import { assertExecutableExists, type SupervisedCommand } from '../processes/supervised.ts';
 import {
   type AttemptPaths,

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
-import { type FreeBytes, freeBytesOf } from '../../../src/git/space.ts';
+import { type FreeBytes, freeBytesOf } from '../../../src/git/disk-space.ts';
 import { usePc } from '../pc.ts';
 import type { Reports } from '../support.ts';
 

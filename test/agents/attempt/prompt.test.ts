@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { withAttachments, withDescription } from '../../../src/agents/attempt/attachments.ts';
 import { buildPrompt, formatOriginTask } from '../../../src/agents/attempt/prompt.ts';
 import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
-import { formatPullRequest } from '../../../src/agents/publish/pull-request.ts';
+import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
 import { taskFor, useFolder } from '../support.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/executor.ts';
 import { anthropicSettings } from '../../../src/agents/executors/anthropic/settings.ts';
-import { fetchContextTokens } from '../../../src/agents/executors/own-model.ts';
+import { fetchContextTokens } from '../../../src/agents/executors/self-hosted-model.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { LlamaServer, llamaServer } from '../../support/llama/server.ts';
 import { useFolder } from '../support.ts';

@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { checkTarget } from '../../../src/agents/intake/place.ts';
+import { checkTarget } from '../../../src/agents/intake/check-target.ts';
 import { parseRepository, readOriginRepository } from '../../../src/agents/intake/repository.ts';
 import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
 import { folderId } from '../../../src/git/folder-id.ts';

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { withStatus } from '../../../src/facts/status.ts';
-import type { TaskJson } from '../../../src/facts/task-json.ts';
 import type { ControlEvent } from '../../../src/peer/control/client.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { type StatusJson, statusJsonSchema } from '../../../src/peer/control/shapes.ts';
+import { withStatus } from '../../../src/view/status.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 /** A large mesh as the API tells of it, the same in every run. */

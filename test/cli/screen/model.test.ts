@@ -4,11 +4,11 @@ import { initialState, type ScreenInput, step } from '../../../src/cli/screen/mo
 import { logToLoad, type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
-import { withStatus } from '../../../src/facts/status.ts';
-import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { assign } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { withStatus } from '../../../src/view/status.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');

@@ -7,11 +7,11 @@ import type { ScreenState } from '../../../src/cli/screen/state.ts';
 import { diffTaskToLoad } from '../../../src/cli/screen/state.ts';
 import { encodeLine, plainText, span, toAsciiLine } from '../../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
-import { withStatus } from '../../../src/facts/status.ts';
-import type { TaskJson } from '../../../src/facts/task-json.ts';
 import { type StatusJson, statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { assign } from '../../../src/protocol/state.ts';
 import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { withStatus } from '../../../src/view/status.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');

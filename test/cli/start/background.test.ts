@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { lowMemorySettings } from '../../../src/daemon/program/start-again.ts';
+import { lowMemorySettings } from '../../../src/daemon/updater/re-exec.ts';
 import { type CliResult, CliRun, runCli } from '../../support/cli.ts';
 import { makeBareRepository } from '../../support/repository.ts';
 import { standIn } from '../../support/stand-in.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
-import { stderrWriter } from '../../../src/daemon/log/outlet.ts';
+import { stderrWriter } from '../../../src/daemon/log/stderr-writer.ts';
 import { World } from '../../cli/world.ts';
 
 const files: Readonly<Record<string, Readonly<Record<string, string>>>> = {

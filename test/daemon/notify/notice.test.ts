@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { nextNotice } from '../../../src/daemon/notify/notice.ts';
-import { withStatus } from '../../../src/facts/status.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause, DeclineGroup } from '../../../src/protocol/causes.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
+import { withStatus } from '../../../src/view/status.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { failed, pullRequest } from './phases.ts';
 

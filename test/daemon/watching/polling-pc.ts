@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { IdlePullCache } from '../../../src/daemon/watching/resting-pulls.ts';
+import { IdlePullCache } from '../../../src/daemon/watching/idle-pull-cache.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';

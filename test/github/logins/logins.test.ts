@@ -8,7 +8,7 @@ import { IssueClient } from '../../../src/github/api/issue-client.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { fetchIssue } from '../../../src/github/issues.ts';
 import { GhLogin } from '../../../src/github/logins/gh-login.ts';
-import { prepareWatch } from '../../../src/github/watch/preparation.ts';
+import { prepareWatch } from '../../../src/github/watch/prepare-watch.ts';
 import { branch, name, Setup } from '../../agents/forge/github-setup.ts';
 import { useFolder } from '../../agents/support.ts';
 

@@ -1,6 +1,6 @@
 import type { Permission } from '../../../src/github/api/writers.ts';
 import type { Account, IssueEvent } from '../../../src/github/watch/events.ts';
-import { type EventContext, handleEvents } from '../../../src/github/watch/handle.ts';
+import { type EventContext, handleEvents } from '../../../src/github/watch/handle-events.ts';
 import { TriggerHistory } from '../../../src/github/watch/history.ts';
 import type { IssueRound, TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import { type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';

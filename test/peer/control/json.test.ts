@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { groupDeclines } from '../../../src/election/placement.ts';
-import { peerJsonSchema } from '../../../src/facts/peer-json.ts';
-import { taskJsonSchema } from '../../../src/facts/task-json.ts';
 import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/control/json.ts';
 import { statusJsonSchema } from '../../../src/peer/control/shapes.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
@@ -9,6 +7,8 @@ import { formatRepository } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { peerJsonSchema } from '../../../src/view/peer-json.ts';
+import { taskJsonSchema } from '../../../src/view/task-json.ts';
 import { alpha, beta, FakeService, makeView } from './fake-service.ts';
 
 const commit = 'a'.repeat(40) as CommitId;

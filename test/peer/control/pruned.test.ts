@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { taskJsonSchema } from '../../../src/facts/task-json.ts';
 import { createControlApp } from '../../../src/peer/control/app.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { taskJsonSchema } from '../../../src/view/task-json.ts';
 import { messages } from '../../protocol/samples.ts';
 import { draft, FakeService, makeView } from './fake-service.ts';
 

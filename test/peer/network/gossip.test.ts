@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, it, vi } from 'vitest';
-import { LocalEndpoints } from '../../../src/peer/network/dialing/own-ends.ts';
-import { Keyring } from '../../../src/peer/network/door/keyring.ts';
+import { LocalEndpoints } from '../../../src/peer/network/dialing/local-endpoints.ts';
+import { Keyring } from '../../../src/peer/network/handshake/keyring.ts';
 import { createNode, type MeshNode, topicName } from '../../../src/peer/network/node.ts';
 import { waitFor } from '../../support/wait.ts';
 

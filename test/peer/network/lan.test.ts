@@ -8,7 +8,7 @@ import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { PeerRecords } from '../../../src/peer/network/discovery/peer-records.ts';
 import { type DnsRecords, sealRecords, verifySealedRecords } from '../../../src/peer/network/discovery/seal.ts';
 import { fromTxtStrings } from '../../../src/peer/network/discovery/txt.ts';
-import { meshServiceName } from '../../../src/peer/network/door/mesh-key.ts';
+import { meshServiceName } from '../../../src/peer/network/handshake/mesh-key.ts';
 import { LanConnector } from '../../../src/peer/network/lan.ts';
 import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
 import type { Network } from '../../../src/peer/network/network.ts';

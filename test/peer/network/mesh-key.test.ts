@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { meshServiceName } from '../../../src/peer/network/door/mesh-key.ts';
+import { meshServiceName } from '../../../src/peer/network/handshake/mesh-key.ts';
 
 describe('the mDNS service name of a mesh', () => {
   const key = Buffer.from('0123456789abcdef'.repeat(4), 'hex');

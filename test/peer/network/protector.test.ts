@@ -1,8 +1,8 @@
 import type { MessageStream } from '@libp2p/interface';
 import { multiaddrConnectionPair } from '@libp2p/utils';
 import { expect, it } from 'vitest';
-import { Keyring } from '../../../src/peer/network/door/keyring.ts';
-import { meshKeyProtector } from '../../../src/peer/network/door/protector.ts';
+import { Keyring } from '../../../src/peer/network/handshake/keyring.ts';
+import { meshKeyProtector } from '../../../src/peer/network/handshake/protector.ts';
 import { until } from '../../contracts/network.ts';
 
 const protector = meshKeyProtector(new Keyring(Buffer.alloc(32, 7)));

@@ -213,7 +213,7 @@ describe('seeds', () => {
     };
     const nodes = [
       node('src/peer/core/core.ts', 30),
-      node('src/peer/sleep.ts', 10),
+      node('src/peer/sleep-detector.ts', 10),
       node('src/election/proposer.ts', 20),
       node('test/sim/oracles/grants.ts', 15),
       node('node_modules/@noble/hashes/sha2.js', 5),

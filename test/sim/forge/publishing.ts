@@ -1,4 +1,4 @@
-import { judgePullTip, judgeTip } from '../../../src/agents/publish/tip.ts';
+import { judgePullTip, judgeTip } from '../../../src/agents/publish/judge-tip.ts';
 import type { AgentReport, Job, PublishStep } from '../../../src/protocol/agent.ts';
 import { candidateBranchesOf, eventIdOf } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';

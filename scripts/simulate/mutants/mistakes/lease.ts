@@ -83,7 +83,7 @@ export const leaseMutants: readonly Mutant[] = [
     edits: [
       monotonicOnly,
       {
-        file: 'src/peer/sleep.ts',
+        file: 'src/peer/sleep-detector.ts',
         find: 'return jumpMs < minSleepMs ? 0 : jumpMs;',
         replace: 'return 0 * jumpMs;',
       },

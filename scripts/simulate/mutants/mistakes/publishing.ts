@@ -14,7 +14,7 @@ const leaders = (find: string, replace: string): Edit => ({ file: 'src/peer/core
 /** The simulator's own version of the publisher. */
 const publisher = (find: string, replace: string): Edit => ({ file: 'test/sim/forge/publishing.ts', find, replace });
 
-const tip = (find: string, replace: string): Edit => ({ file: 'src/agents/publish/tip.ts', find, replace });
+const tip = (find: string, replace: string): Edit => ({ file: 'src/agents/publish/judge-tip.ts', find, replace });
 
 /** Mistakes between the commit and the pull request. */
 export const publishingMutants: readonly Mutant[] = [

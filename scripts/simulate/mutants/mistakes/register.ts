@@ -97,7 +97,7 @@ export const registerMutants: readonly Mutant[] = [
     breaks: ['I2'],
     edits: [
       {
-        file: 'src/peer/core/news.ts',
+        file: 'src/peer/core/task-updates.ts',
         find: 'if (accepted === null || !isSameVersion(accepted.valueVersion, version))',
         replace: 'if (accepted === null)',
       },

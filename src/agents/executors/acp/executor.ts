@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AnyMessage } from '@agentclientprotocol/sdk';
 import { z } from 'zod';
-import { awaitAll } from '../../../base/all-ended.ts';
+import { awaitAll } from '../../../base/await-all.ts';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
-import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import { costSchema } from '../../../protocol/values/schemas.ts';
@@ -13,7 +13,7 @@ import {
   describeTimeout,
   formatLastOutput,
   runWithTimeLimits,
-} from '../../../sandbox/limits/limited.ts';
+} from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
 import { JsonLineReader } from '../cli/json-lines.ts';

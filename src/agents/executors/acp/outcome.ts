@@ -1,7 +1,7 @@
 import type { StopReason } from '@agentclientprotocol/sdk';
 import { oneLine } from '../../../base/lines.ts';
+import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorOutcome, failedOutcome } from '../executor.ts';
-import { outageOutcome } from '../gate/refusals.ts';
 
 /** ACP's error code for "authentication required". */
 const authRequiredCode = -32_000;

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
-import { findNodeExecutable } from '../../../base/node-program.ts';
+import { findNodeExecutable } from '../../../base/node-executable.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import {
   createStderrTail,
@@ -10,11 +10,14 @@ import {
   formatLastOutput,
   type LimitedExit,
   runWithTimeLimits,
-} from '../../../sandbox/limits/limited.ts';
+} from '../../../sandbox/limits/time-limits.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { resolveInstalledFile } from '../../../sandbox/processes/own-files.ts';
+import { resolveInstalledFile } from '../../../sandbox/processes/install-snapshot.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
+import { runMeteredMessages } from '../api-proxy/metered.ts';
+import { PriceList } from '../api-proxy/prices.ts';
+import type { ApiProxy } from '../api-proxy/server.ts';
 import {
   commandTimeoutFraction,
   type Executor,
@@ -23,11 +26,8 @@ import {
   type ExecutorOutcome,
   type Usability,
 } from '../executor.ts';
-import type { ApiProxy } from '../gate/gate-server.ts';
-import { runMeteredMessages } from '../gate/metered.ts';
-import { PriceList } from '../gate/prices.ts';
-import { formatSelfHostedModel, isFreeModel } from '../own-model.ts';
-import { findCodePaths } from './places.ts';
+import { formatSelfHostedModel, isFreeModel } from '../self-hosted-model.ts';
+import { findCodePaths } from './code-paths.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
 import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire.ts';
 

@@ -3,8 +3,8 @@ import { clip } from '../../../base/lines.ts';
 import type { ApiRefusal } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { proxyMarkerHeader } from '../gate/gate-headers.ts';
-import { parseCreditRefusal } from '../gate/refusals.ts';
+import { proxyMarkerHeader } from '../api-proxy/headers.ts';
+import { parseCreditRefusal } from '../api-proxy/refusals.ts';
 
 /** The classification of a failed API call. */
 export type CallFailure =

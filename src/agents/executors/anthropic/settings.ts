@@ -1,5 +1,5 @@
-import { customHeaders } from '../gate/gate-headers.ts';
-import { type SelfHostedModel, selectModel, selfHostedModelFromEnv } from '../own-model.ts';
+import { customHeaders } from '../api-proxy/headers.ts';
+import { type SelfHostedModel, selectModel, selfHostedModelFromEnv } from '../self-hosted-model.ts';
 
 const defaultBaseUrl = 'https://api.anthropic.com';
 

@@ -1,9 +1,9 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
+import type { ApiProxy } from '../api-proxy/server.ts';
 import type { ExecutorContext } from '../executor.ts';
-import type { ApiProxy } from '../gate/gate-server.ts';
-import { linkConversations } from './plan.ts';
+import { linkConversations } from './conversation-link.ts';
 import type { ClaudeCodeSettings, ClaudePlanLogin } from './settings.ts';
 
 /** How one run of the CLI reaches the model, and where it stores its conversations. */

@@ -1,18 +1,18 @@
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { innerShellPath } from '../../../sandbox/inner-shell.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
+import type { ApiProxy } from '../api-proxy/server.ts';
 import { commandTimeoutFraction, costLimitOf, type ExecutorContext, type RunLimits } from '../executor.ts';
-import type { ApiProxy } from '../gate/gate-server.ts';
 import { findRepositoryRoot } from '../guidance.ts';
-import { type SelfHostedModel, selectModel } from '../own-model.ts';
-import type { CliCapabilities } from './abilities.ts';
+import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
 import { type ClaudeModelAccess, setUpPlanAccess, setUpProxyAccess } from './access.ts';
+import type { CliCapabilities } from './capabilities.ts';
 import { prepareSession } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { epochSecondsSchema, tokenCountSchema } from '../figures.ts';
-import { cliUsageReportSchema } from '../gate/own-account.ts';
+import { cliUsageReportSchema } from '../api-proxy/cli-usage-report.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
 /** The parts of `--output-format stream-json` that the peer uses. Other types and fields are ignored. */
 const blockSchema = z.object({

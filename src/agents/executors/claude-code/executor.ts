@@ -2,11 +2,15 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/limited.ts';
+import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
+import { priceCorrectionFactor } from '../api-proxy/cli-usage-report.ts';
+import { type MeteredProxy, runMeteredMessages } from '../api-proxy/metered.ts';
+import { PriceList } from '../api-proxy/prices.ts';
+import type { RefusalTracker } from '../api-proxy/refusals.ts';
 import { type DrivableAgent, driveAgent, type RunOutcome } from '../cli/driver.ts';
+import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
-import { type AgentExecutable, findAgentExecutable } from '../cli/program.ts';
 import { unsupportedVersion, untestedVersionWarnings } from '../cli/version.ts';
 import type {
   Executor,
@@ -16,12 +20,8 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
-import { type MeteredProxy, runMeteredMessages } from '../gate/metered.ts';
-import { priceCorrectionFactor } from '../gate/own-account.ts';
-import { PriceList } from '../gate/prices.ts';
-import type { RefusalTracker } from '../gate/refusals.ts';
-import { fetchContextTokens, formatSelfHostedModel, isFreeModel, rejectSystemMessages } from '../own-model.ts';
-import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './abilities.ts';
+import { fetchContextTokens, formatSelfHostedModel, isFreeModel, rejectSystemMessages } from '../self-hosted-model.ts';
+import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, resolveClaudeLogin } from './login.ts';
 import { toClaudeOutcome } from './outcome.ts';

@@ -1,9 +1,9 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { describeTimeout, formatLastOutput, type LimitedExit } from '../../../sandbox/limits/limited.ts';
+import { describeTimeout, formatLastOutput, type LimitedExit } from '../../../sandbox/limits/time-limits.ts';
+import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { RunOutcome } from '../cli/driver.ts';
 import { failedOutcome, type RunLimits } from '../executor.ts';
-import { isOutageStatus, outageOutcome } from '../gate/refusals.ts';
 import type { ResultEvent } from './events.ts';
 import { type ClaudeLogin, isBilled } from './settings.ts';
 import type { ClaudeTranscript } from './transcript.ts';

@@ -1,6 +1,6 @@
+import { addUsage, maxUsage, noUsage, type Usage } from '../api-proxy/usage.ts';
 import { planUsageEvent } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
-import { addUsage, maxUsage, noUsage, type Usage } from '../gate/usage.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
-import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
 
 /**
  * A saved session consists of the CLI's `projects` folder and the id of the current conversation. The CLI finds a

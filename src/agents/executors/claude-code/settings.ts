@@ -5,9 +5,9 @@ import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
-import { customHeaders } from '../gate/gate-headers.ts';
-import type { BilledLogin } from '../gate/key-gate.ts';
-import { selfHostedModelFromEnv } from '../own-model.ts';
+import type { BilledLogin } from '../api-proxy/api-proxy.ts';
+import { customHeaders } from '../api-proxy/headers.ts';
+import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 
 /**
  * The login of a Claude subscription plan. Under Anthropic's terms (code.claude.com/docs/en/legal-and-compliance), only

@@ -1,5 +1,5 @@
 import { firstLine } from '../../../base/lines.ts';
-import { setBounded } from '../../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import { JsonLineReader } from '../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';

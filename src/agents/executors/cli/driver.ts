@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { AwakeClock } from '../../../sandbox/limits/awake-clock.ts';
-import { describeTimeout } from '../../../sandbox/limits/limited.ts';
+import { describeTimeout } from '../../../sandbox/limits/time-limits.ts';
+import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorContext, type ExecutorEvent, type ExecutorOutcome, failedOutcome } from '../executor.ts';
-import { outageOutcome } from '../gate/refusals.ts';
 import { meshLogEvent } from './output.ts';
 
 /** The conversation and prompt for one launch of an agent's CLI. */

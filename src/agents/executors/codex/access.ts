@@ -1,7 +1,7 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
-import type { ApiProxy } from '../gate/gate-server.ts';
+import type { ApiProxy } from '../api-proxy/server.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';

@@ -1,11 +1,14 @@
 import { run as runProgram } from '../../../base/run.ts';
 import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/limited.ts';
-import { ProbeCache } from '../cli/asked.ts';
+import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
+import { runMetered } from '../api-proxy/metered.ts';
+import { PriceList } from '../api-proxy/prices.ts';
+import type { ApiProxy } from '../api-proxy/server.ts';
 import { type DrivableAgent, driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
+import type { AgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent, planUsageEvent } from '../cli/output.ts';
-import type { AgentExecutable } from '../cli/program.ts';
+import { ProbeCache } from '../cli/probe-cache.ts';
 import { untestedVersionWarnings } from '../cli/version.ts';
 import type {
   Executor,
@@ -15,18 +18,15 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
-import type { ApiProxy } from '../gate/gate-server.ts';
-import { runMetered } from '../gate/metered.ts';
-import { PriceList } from '../gate/prices.ts';
-import { isFreeModel } from '../own-model.ts';
-import { type CodexVersion, codex, probeCodexVersion } from './abilities.ts';
+import { isFreeModel } from '../self-hosted-model.ts';
 import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
+import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
+import { findCodex } from './executable.ts';
 import { placeholderKey, resolveCodexLogin } from './login.ts';
 import { toCodexModel } from './model.ts';
 import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';
-import { findCodex } from './program.ts';
 import { ResponsesApi } from './responses-api.ts';
 import { findCodexSession } from './session.ts';
 import { SessionLog } from './session-log.ts';

@@ -5,7 +5,7 @@ import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { run } from '../../../base/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
-import { readToml } from '../../../base/typed/toml.ts';
+import { readToml } from '../../../base/user-input/toml.ts';
 import type { UnusableReason } from '../executor.ts';
 import { type CodexLogin, type CodexSettings, type OpenAiKey, openAiUrl } from './settings.ts';
 

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { epochSecondsSchema, tokenCountSchema } from '../figures.ts';
-import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../gate/answer-usage.ts';
-import type { UpstreamWatcher } from '../gate/api-call.ts';
-import type { ApiDialect } from '../gate/key-gate.ts';
+import type { UpstreamWatcher } from '../api-proxy/api-call.ts';
+import type { ApiDialect } from '../api-proxy/api-proxy.ts';
+import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../api-proxy/response-usage.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
 /** An error response from OpenAI's API. */
 export interface OpenAiError {

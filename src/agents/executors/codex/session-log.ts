@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { epochSecondsSchema, tokenCountSchema } from '../figures.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
 const windowSchema = z.object({ used_percent: z.number(), resets_at: epochSecondsSchema.nullish() });
 

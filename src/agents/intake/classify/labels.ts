@@ -1,7 +1,7 @@
 import { compareStrings } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { specialtySchema } from '../../../protocol/values/schemas.ts';
-import { specialtyOfLabel } from './by-words.ts';
+import { specialtyOfLabel } from './guess-specialty.ts';
 
 /** A label such as `specialty:mobile` requests a user-defined specialty. */
 const customSpecialtyPattern = /^specialty[:/]\s*(.+)$/;

@@ -1,5 +1,5 @@
 import type { GitOptions } from '../../git.ts';
-import { gitOutput, gitOutputOrNull, splitNul } from '../../git-answers.ts';
+import { gitOutput, gitOutputOrNull, splitNul } from '../../git-queries.ts';
 import { publishGitOptions, type WorkRequest } from '../import.ts';
 import { diffTrees, pathsChangedFromAllParents, readAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
 import type { Work } from '../work.ts';

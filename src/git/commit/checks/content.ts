@@ -1,4 +1,4 @@
-import { awaitAll } from '../../../base/all-ended.ts';
+import { awaitAll } from '../../../base/await-all.ts';
 import type { CommittedWork, SnapshotRequest, StagedWork } from '../work.ts';
 import type { WorkProblem } from '../work-problem.ts';
 import { findLeaks } from './leaks.ts';

@@ -1,9 +1,9 @@
 import { findTokens } from '../../../base/secrets/formats.ts';
-import type { SecretVariant } from '../../../base/secrets/search.ts';
+import type { SecretVariant } from '../../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitSucceeds } from '../../git-answers.ts';
+import { gitSucceeds } from '../../git-queries.ts';
 import { ObjectReader } from '../object-reader.ts';
 
 /** A secret that a commit would expose. */

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { git } from '../../git.ts';
-import { gitSucceeds } from '../../git-answers.ts';
+import { gitSucceeds } from '../../git-queries.ts';
 import { diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { basename, dirname, extname, join } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutputOrNull, splitNul } from '../../git-answers.ts';
-import { defaultExcludes } from '../staging/never-work.ts';
+import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
+import { defaultExcludes } from '../staging/default-excludes.ts';
 
 export interface UnpublishedRequest {
   readonly clone: string;

@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { copyRegularFile } from '../../../base/files/plain-file.ts';
+import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
-import { joinNul, splitNul } from '../../git-answers.ts';
+import { joinNul, splitNul } from '../../git-queries.ts';
 import type { WorkRequest } from '../import.ts';
 import { addToIndex, type IndexFile, listIndexFiles, type StagedFile } from './index-files.ts';
 import { untouchedMtime } from './unmodified.ts';

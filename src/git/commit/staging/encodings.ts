@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, gitSucceeds, joinNul, splitNul } from '../../git-answers.ts';
+import { gitOutput, gitSucceeds, joinNul, splitNul } from '../../git-queries.ts';
 import { publishGitOptions, type WorkRequest } from '../import.ts';
 import type { IndexFile } from './index-files.ts';
 

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { copyRegularFile } from '../../../base/files/plain-file.ts';
-import { gitOutputOrNull, joinNul, splitNul } from '../../git-answers.ts';
+import { copyRegularFile } from '../../../base/files/regular-file.ts';
+import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
 import { publishGitOptions, type WorkRequest } from '../import.ts';
 import { parentFoldersOf } from './artifacts.ts';
 

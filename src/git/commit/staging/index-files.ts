@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type GitOptions, git } from '../../git.ts';
-import { joinNul, splitNul } from '../../git-answers.ts';
+import { joinNul, splitNul } from '../../git-queries.ts';
 
 /** A file entry in a git index or tree. */
 export interface IndexFile {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, splitNul } from '../../git-answers.ts';
+import { gitOutput, splitNul } from '../../git-queries.ts';
 import { importObjects, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
 import { addToIndex, listTreeFiles, pathsChangedFromAllParents } from './index-files.ts';

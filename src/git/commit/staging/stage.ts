@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { readRegularFile } from '../../../base/files/plain-file.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, gitSucceeds, splitNul } from '../../git-answers.ts';
+import { gitOutput, gitSucceeds, splitNul } from '../../git-queries.ts';
 import { readHead } from '../clone-refs.ts';
 import { publishGitOptions, type WorkRequest } from '../import.ts';
 import type { BranchHistory, StagedWork } from '../work.ts';
 import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
 import { stageCaseRenames } from './case-renames.ts';
+import { writeDefaultExcludes } from './default-excludes.ts';
 import { storeUtf8Files } from './encodings.ts';
-import { advanceIndexMtime, resolveRacyEntries } from './exact-times.ts';
 import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
 import { findIgnoredSymlinks } from './ignored-links.ts';
 import {
@@ -20,7 +20,7 @@ import {
   removeFromIndex,
   type StagedFile,
 } from './index-files.ts';
-import { writeDefaultExcludes } from './never-work.ts';
+import { advanceIndexMtime, resolveRacyEntries } from './racy-index.ts';
 
 /** Maximum size of the clone's `.git/info/exclude`. */
 const maxExcludeBytes = 1024 ** 2;

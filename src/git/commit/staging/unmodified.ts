@@ -2,7 +2,7 @@ import { lutimes, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withoutConversion } from '../../bundle.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutputOrNull, joinNul, splitNul } from '../../git-answers.ts';
+import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
 import { isAttributesFile } from '../checks/lfs.ts';
 import type { IndexFile } from './index-files.ts';
 

@@ -1,6 +1,7 @@
-import { toConventionalTitle } from '../../text/conventional.ts';
+import { toConventionalTitle } from '../../text/conventional-commits.ts';
 import type { FailedCheck, PullCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findQueueChecksNeed } from '../pull-to-task.ts';
+import { findMissingChecks } from './merge-blockers.ts';
 import {
   commentOnce,
   formatCodeSpans,
@@ -11,7 +12,6 @@ import {
   unlessPerformed,
   waitStep,
 } from './state.ts';
-import { findMissingChecks } from './waits.ts';
 
 /** How long GitHub may take to show that a check has restarted. */
 const restartGraceMs = 60_000;

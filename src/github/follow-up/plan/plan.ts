@@ -4,7 +4,15 @@ import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
 import { controlIssueOf } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed, hasGivenUp, toPullSource } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
-import { buildFollowUpContext, withoutHandledComments } from './known.ts';
+import { buildFollowUpContext, withoutHandledComments } from './context.ts';
+import {
+  countBlockingThreads,
+  findMergeBlockers,
+  findMissingChecks,
+  isHeadNew,
+  queryConversations,
+  queryMergeBlockers,
+} from './merge-blockers.ts';
 import {
   commentOnce,
   type PlanInput,
@@ -15,14 +23,6 @@ import {
   unlessPerformed,
   waitStep,
 } from './state.ts';
-import {
-  countBlockingThreads,
-  findMergeBlockers,
-  findMissingChecks,
-  isHeadNew,
-  queryConversations,
-  queryMergeBlockers,
-} from './waits.ts';
 
 /**
  * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { costsJsonSchema, costsQuerySchema } from '../../../facts/costs.ts';
-import { taskJsonSchema } from '../../../facts/task-json.ts';
+import { costsJsonSchema, costsQuerySchema } from '../../../view/costs.ts';
+import { taskJsonSchema } from '../../../view/task-json.ts';
 import {
   adoptReplySchema,
   cancelReplySchema,

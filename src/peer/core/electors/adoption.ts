@@ -9,8 +9,8 @@ import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts'
 import type { Requests } from '../requests/requests.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
+import type { ElectorDeps } from './deps.ts';
 import type { Moves } from './moves.ts';
-import type { ElectorDeps } from './parts.ts';
 import type { RegisterValue } from './registers.ts';
 
 interface PendingAdoption {

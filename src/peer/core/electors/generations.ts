@@ -7,8 +7,8 @@ import type { Requests } from '../requests/requests.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { Adoption } from './adoption.ts';
+import type { ElectorDeps } from './deps.ts';
 import { Moves } from './moves.ts';
-import type { ElectorDeps } from './parts.ts';
 import type { Register } from './registers.ts';
 import type { Seats } from './seats.ts';
 

@@ -6,7 +6,7 @@ import { initialVersion, type Summary } from '../../../protocol/summary.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { announce } from '../leader/announcer.ts';
 import type { Step } from '../step/step.ts';
-import type { ElectorDeps } from './parts.ts';
+import type { ElectorDeps } from './deps.ts';
 
 /** Only a few entries are expected, because a new elector receives the record right away. */
 const maxAwaitedRecords = 1_000;

@@ -9,7 +9,7 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { Step } from '../step/step.ts';
-import type { ElectorDeps } from './parts.ts';
+import type { ElectorDeps } from './deps.ts';
 import type { Register } from './registers.ts';
 
 /** A user's request expires after this many missed resends. */

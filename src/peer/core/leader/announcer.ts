@@ -5,7 +5,7 @@ import { isTerminal } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, StoryEvent, Summary } from '../../../protocol/summary.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { ElectorDeps } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/deps.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
 

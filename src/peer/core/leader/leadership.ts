@@ -12,7 +12,7 @@ import {
   type TaskState,
 } from '../../../protocol/state.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import type { ElectorDeps } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/deps.ts';
 import { answerCancels, type Seat, unexpiredRequests } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import { Auctions } from './auctions.ts';

@@ -5,7 +5,7 @@ import { type Generation, generationOf } from '../../../protocol/generation.ts';
 import { type ActivePhase, activePhase, seal, stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import type { Summary } from '../../../protocol/summary.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
-import type { ElectorDeps } from '../electors/parts.ts';
+import type { ElectorDeps } from '../electors/deps.ts';
 import type { Seat } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import { Announcer } from './announcer.ts';

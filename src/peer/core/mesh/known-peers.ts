@@ -1,6 +1,6 @@
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import { compareStrings, type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { setBounded } from '../../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredPeer, StoredState } from '../step/stored.ts';
 

@@ -1,8 +1,8 @@
 import { compareStamps } from '../../../protocol/summary.ts';
 import { compareTombstones, type Tombstone } from '../../../protocol/tombstone.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
-import { setBounded } from '../../../protocol/values/keep-newest.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
 

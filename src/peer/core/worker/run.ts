@@ -8,7 +8,7 @@ import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../.
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Step } from '../step/step.ts';
-import { CheckpointReplicator } from './saving.ts';
+import { CheckpointReplicator } from './checkpoint-replicator.ts';
 
 /** A run's request for a grant to publish. It is repeated with every heartbeat until the leader answers. */
 export interface PublishRequest {

@@ -11,6 +11,7 @@ import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 import { savedWorkOf } from '../tasks/saved-work.ts';
+import type { Replication } from './checkpoint-replicator.ts';
 import type { Funds } from './funds.ts';
 import { Reporter } from './reporter.ts';
 import {
@@ -23,7 +24,6 @@ import {
   type RunEnd,
   toRunEnd,
 } from './run.ts';
-import type { Replication } from './saving.ts';
 
 /** The conditions for an attempt that is assigned now. */
 interface AssignmentTerms {

@@ -9,12 +9,12 @@ import type { MeshNode } from '../node.ts';
 import { diagnosisDelayMs } from '../obstacles.ts';
 import type { PeerProbeResult } from '../streams/neighbour.ts';
 import { closeInBackground, closeRelayed, connectionsTo, hasDirectConnection } from './connections.ts';
-import { type ResolveName, resolveAddress } from './names.ts';
 import { sortForDialing } from './order.ts';
 import { acceptsConnection } from './probe.ts';
 import { raceDials } from './race.ts';
-import { Redialer } from './redial.ts';
+import { Redialer } from './redialer.ts';
 import { Relays } from './relay.ts';
+import { type ResolveName, resolveAddress } from './resolve-address.ts';
 import type { DialOptions } from './transports.ts';
 
 /**

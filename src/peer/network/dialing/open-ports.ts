@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from '@libp2p/interface';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import { setBounded } from '../../../protocol/values/keep-newest.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { type SocketAddress, toSocketAddress } from '../address.ts';
 import { findOpenPorts, refusesConnection } from './probe.ts';
 

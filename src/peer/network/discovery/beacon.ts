@@ -1,7 +1,7 @@
 import type { ResponsePacket } from 'multicast-dns';
 import { compareStrings } from '../../../protocol/values/ids.ts';
 import { nameSchema } from '../../../protocol/values/schemas.ts';
-import { meshTag } from '../door/mesh-key.ts';
+import { meshTag } from '../handshake/mesh-key.ts';
 import { LanSocket } from './multicast.ts';
 import { fromTxtStrings, toTxtStrings } from './txt.ts';
 

@@ -1,8 +1,8 @@
 import type { RemoteInfo } from 'node:dgram';
 import type { ResponsePacket } from 'multicast-dns';
 import type { PeerId } from '../../../protocol/values/ids.ts';
-import { setBounded } from '../../../protocol/values/keep-newest.ts';
-import { meshServiceName, meshTag } from '../door/mesh-key.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
+import { meshServiceName, meshTag } from '../handshake/mesh-key.ts';
 import { answerBeacon, parseNearbyMeshes, queryMeshes } from './beacon.ts';
 import { LanSocket, type NetworkInterfaces } from './multicast.ts';
 import { PeerRecords, type PeerRecordsOptions } from './peer-records.ts';

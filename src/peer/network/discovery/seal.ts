@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { ResponsePacket } from 'multicast-dns';
 import { z } from 'zod';
 import { nameSchema } from '../../../protocol/values/schemas.ts';
-import { meshServiceName } from '../door/mesh-key.ts';
+import { meshServiceName } from '../handshake/mesh-key.ts';
 import { fromTxtStrings, toTxtStrings } from './txt.ts';
 
 const macBytes = 16;

@@ -3,9 +3,9 @@ import { encode } from 'it-length-prefixed';
 import { messageOf } from '../../../base/exit.ts';
 import { spawn } from '../../../base/supervisor.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { waitForDrain } from './drained.ts';
 import { FrameQueue } from './frame-queue.ts';
 import { FrameReader } from './frame-reader.ts';
+import { waitForDrain } from './wait-for-drain.ts';
 
 /** A neighbour with this much queued data is disconnected. After it reconnects, sync brings it up to date. */
 const queueLimitBytes = 16 * 1024 * 1024;

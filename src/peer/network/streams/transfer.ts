@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { messageOf } from '../../../base/exit.ts';
 import { decodeCbor, encodeCbor } from '../../../protocol/values/cbor.ts';
 import { RefusedError } from '../network.ts';
-import { waitForDrain } from './drained.ts';
+import { waitForDrain } from './wait-for-drain.ts';
 
 /**
  * The protocol for data that is larger than a frame. Each transfer has its own stream, so that it does not delay

@@ -1,7 +1,7 @@
 import { APIConnectionError, APIError } from '@anthropic-ai/sdk';
 import { expect, test } from 'vitest';
 import { classifyFailure } from '../../../../src/agents/executors/anthropic/failures.ts';
-import { proxyMarkerHeader } from '../../../../src/agents/executors/gate/gate-headers.ts';
+import { proxyMarkerHeader } from '../../../../src/agents/executors/api-proxy/headers.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const now = wallMs(Date.parse('2026-11-30T12:00:00Z'));

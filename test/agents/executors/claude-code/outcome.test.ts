@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type ClaudeExit, toClaudeOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
 import type { RunOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { LimitedExit } from '../../../../src/sandbox/limits/limited.ts';
+import type { LimitedExit } from '../../../../src/sandbox/limits/time-limits.ts';
 import { hear, recorded } from './support.ts';
 
 const exited = (code: number | null, signal: string | null = null): LimitedExit => ({

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-proxy.ts';
+import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
+import type { ApiProxy } from '../../../../src/agents/executors/api-proxy/server.ts';
+import { noUsage } from '../../../../src/agents/executors/api-proxy/usage.ts';
 import { toCodexOutcome } from '../../../../src/agents/executors/codex/outcome.ts';
 import { ResponsesApi as Dialect } from '../../../../src/agents/executors/codex/responses-api.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import type { ApiProxy } from '../../../../src/agents/executors/gate/gate-server.ts';
-import { startApiProxy } from '../../../../src/agents/executors/gate/key-gate.ts';
-import { Meter } from '../../../../src/agents/executors/gate/meter.ts';
-import { noUsage } from '../../../../src/agents/executors/gate/usage.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { conversation, cutStream, first, says, turn } from '../../../support/messages-api/script.ts';
 import { openAiRefusals } from '../../../support/responses-api/refusals.ts';

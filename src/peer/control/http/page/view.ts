@@ -1,12 +1,12 @@
 import { html, raw } from 'hono/html';
 import { pluralize, sanitizeLine, sanitizeName } from '../../../../base/console-text.ts';
-import { groupHeadings, groupTasks } from '../../../../facts/groups.ts';
-import { lostText, peerActivity, titlesByWorker } from '../../../../facts/peer-text.ts';
-import { type StatusLabel, taskStatusLabel } from '../../../../facts/short-note.ts';
-import type { TaskJson } from '../../../../facts/task-json.ts';
-import { createNameLookup, nextStepText, webUrlOf } from '../../../../facts/task-text.ts';
-import { createTitleFormatter, type TitleFormatter } from '../../../../facts/titles.ts';
 import { formatUsd } from '../../../../protocol/values/money.ts';
+import { groupHeadings, groupTasks } from '../../../../view/groups.ts';
+import { lostText, peerActivity, titlesByWorker } from '../../../../view/peer-text.ts';
+import { type StatusLabel, taskStatusLabel } from '../../../../view/status-label.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { createNameLookup, nextStepText, webUrlOf } from '../../../../view/task-text.ts';
+import { createTitleFormatter, type TitleFormatter } from '../../../../view/titles.ts';
 import type { StatusJson } from '../../json.ts';
 import { pageScript, pageStyle } from './assets.ts';
 

@@ -1,0 +1,146 @@
+import { messageOf } from '../base/exit.ts';
+import { oneLine } from '../base/lines.ts';
+import { codeOf } from '../base/retry.ts';
+import { WorkspaceError } from '../git/errors.ts';
+import { GitError, type GitErrorCode } from '../git/git.ts';
+import { ForgeError, type ForgeErrorCode } from '../github/api/errors.ts';
+import type { AgentReport } from '../protocol/agent.ts';
+import type { Cause } from '../protocol/causes.ts';
+import { Limits } from '../protocol/values/limits.ts';
+import { HostFaultError } from '../sandbox/host-fault-error.ts';
+import { formatRefusal, remedyFor } from './forge/refusal.ts';
+
+/** The final report of an attempt. */
+export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
+
+export type AttemptFailure = Extract<AttemptResult, { type: 'failed' }>;
+
+export const failedResult = (reason: string, costUsd: number | null, final = false): AttemptFailure => ({
+  type: 'failed',
+  reason: truncateReason(reason),
+  final,
+  costUsd,
+});
+
+/**
+ * The result for an agent that changed nothing. If the agent gave a reason (for example, the bug is already fixed), a
+ * retry would end the same way, so the failure is final. `shouldAskUser` turns the reason into a question for the user.
+ */
+export function unchangedResult(
+  summary: string | null,
+  costUsd: number | null,
+  shouldAskUser: boolean,
+): AttemptFailure {
+  if (summary === null) return failedResult('the agent changed nothing; it said nothing', costUsd);
+  const result = failedResult(`the agent changed nothing; it said: ${summary}`, costUsd, true);
+  return shouldAskUser
+    ? { ...result, question: oneLine(`I found nothing to change. ${summary}`, Limits.question) }
+    : result;
+}
+
+/** The result for a problem that is not the task's fault. Another PC may take the task, or this PC may later. */
+export const refusedResult = (cause: Cause): AttemptResult => ({ type: 'refused', why: cause });
+
+export const stoppedResult = (costUsd: number | null): AttemptResult =>
+  costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };
+
+/** The refusal cause for a PC that cannot run the test command. */
+export const cannotTestCause = (command: string): Cause => ({
+  code: 'cannot-test',
+  command: oneLine(command, Limits.line - 1),
+});
+
+export const truncateReason = (reason: string): string => oneLine(reason, Limits.reason);
+
+export function describeAttemptResult(result: AttemptResult): string {
+  switch (result.type) {
+    case 'done':
+      return `published as ${result.result.pullRequest?.url ?? result.result.branch}`;
+    case 'stopped':
+      return 'stopped';
+    case 'quota':
+    case 'refused': {
+      const { type, why } = result;
+      return `${type}: ${why.code}${'said' in why ? `, ${why.said}` : ''}`;
+    }
+    case 'failed':
+      return result.question === undefined ? `failed: ${result.reason}` : result.reason;
+  }
+}
+
+/**
+ * Converts an error into the attempt's result. A fault of this PC (`PcTrouble`) is a refusal, never a failure.
+ *
+ * `canRetry` is true if a retry would not rerun an agent: none has started yet, or its finished work is saved.
+ * Otherwise every other error counts as a failure. The agent may have caused the error, for example by filling the
+ * disk, and would be run and paid for on one peer after another.
+ */
+export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetry = true): AttemptResult {
+  const remedy = remedyFor(error);
+  if (remedy !== null && remedy.by !== 'time')
+    return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
+  const cause = error instanceof HostFaultError ? error.why : canRetry ? refusalCauseOf(error) : null;
+  if (cause !== null) return refusedResult(cause);
+  const message = messageOf(error);
+  return failedResult(message, costUsd, isPermanentError(error));
+}
+
+const gitHubCauses: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
+  unauthorized: { code: 'token-rejected' },
+  forbidden: { code: 'token-rights' },
+  'not-found': { code: 'no-repository' },
+  'rate-limited': { code: 'rate-limit' },
+  network: { code: 'unreachable' },
+};
+
+const gitCauses: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
+  auth: { code: 'git-login-rejected' },
+  forbidden: { code: 'git-read-only' },
+  'not-found': { code: 'no-repository' },
+  certificate: { code: 'certificate' },
+  network: { code: 'unreachable' },
+  timeout: { code: 'unreachable' },
+  'no-git': { code: 'no-git' },
+  'no-ssh': { code: 'no-ssh' },
+};
+
+/** Maps git login causes to token causes, because git authenticates to GitHub with the token. */
+export function toGitHubCause(cause: Cause): Cause {
+  switch (cause.code) {
+    case 'git-login-rejected':
+      return { code: 'token-rejected' };
+    case 'git-read-only':
+      return { code: 'token-rights' };
+    default:
+      return cause;
+  }
+}
+
+/** System errors that are a problem of this PC, not of the task. */
+const systemErrors = new Set(['EROFS', 'EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'EIO']);
+
+/** Returns the cause if the error is specific to this PC or temporary. Returns null if the task is at fault. */
+export function refusalCauseOf(error: unknown): Cause | null {
+  if (error instanceof ForgeError) return gitHubCauses[error.code] ?? null;
+  if (error instanceof GitError) return gitCauses[error.code] ?? null;
+  const code = codeOf(error) ?? '';
+  const message = oneLine(messageOf(error), Limits.line - 1);
+  switch (code) {
+    case 'no-sandbox':
+      return { code, said: message };
+    case 'mirror-in-use':
+      return { code };
+    case 'no-space':
+    case 'ENOSPC':
+    case 'EDQUOT':
+      return { code: 'disk-full', said: message };
+    default:
+      return systemErrors.has(code) ? { code: 'system-error', said: message } : null;
+  }
+}
+
+/** Whether every further attempt would fail too. */
+const isPermanentError = (error: unknown): boolean =>
+  error instanceof WorkspaceError &&
+  !['bad-result', 'base-rewritten'].includes(error.code) &&
+  refusalCauseOf(error) === null;

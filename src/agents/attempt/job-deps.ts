@@ -1,0 +1,79 @@
+import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { defaultBackoffMs } from '../../base/retry.ts';
+import { freeBytesOf } from '../../git/disk-space.ts';
+import { Mirrors } from '../../git/mirror.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { Workspaces } from '../../git/workspace/workspaces.ts';
+import { defaultSetup, defaultVerify } from '../../project/settings.ts';
+import { WarmCache } from '../../project/setup/warm-cache.ts';
+import { BaseResultCache } from '../../project/testing/base-result-cache.ts';
+import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
+import type { Executor, ExecutorEvent } from '../executors/executor.ts';
+import type { Forge } from '../forge/forge.ts';
+import { readGitIdentity } from '../publish/identity.ts';
+import type { Preflight } from '../publish/preflight.ts';
+import type { Publisher } from '../publish/publisher.ts';
+import { RepositoryAccess } from './access.ts';
+import { AttemptLogs } from './attempt-log.ts';
+import type { AgentRunnerOptions } from './runner-options.ts';
+
+/** The resources that are set up for one attempt. */
+export interface AttemptResources {
+  readonly executor: Executor;
+  readonly publisher: Publisher;
+  readonly forge: Forge;
+  readonly preflight: Preflight;
+  readonly sandbox: Sandbox;
+  /** The default pull request template, used if the repository has none. */
+  readonly template: Promise<string | null>;
+}
+
+/** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
+export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
+  readonly workspace: Workspace;
+  readonly sandbox: Sandbox;
+  /** Opens a separate sandbox that shares nothing with the agent's. */
+  readonly openSandbox: () => Sandbox;
+  /** Prefix of the process tags of this attempt. */
+  readonly processTagPrefix: string;
+  readonly signal: AbortSignal;
+  readonly onEvent: (event: ExecutorEvent) => void;
+  /** Shows one line of progress to users, and writes it to the log. */
+  readonly reportProgress: (text: string) => void;
+}
+
+/** Dependencies shared by all attempts on this PC. */
+export type JobDeps = ReturnType<typeof createJobDeps>;
+
+export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
+  const resolvedOptions: Omit<Required<AgentRunnerOptions>, 'signOff'> = {
+    extraExecutors: [],
+    reviewer: null,
+    askForReview: async () => null,
+    mesh: '',
+    fateOf: () => 'unknown',
+    verify: defaultVerify,
+    setup: defaultSetup,
+    sandboxes: noSandboxFactory,
+    backoffMs: defaultBackoffMs,
+    freeBytes: freeBytesOf,
+    model: null,
+    planReservePercent: 0,
+    identityFor: (repository) => readGitIdentity(repository, signOff),
+    ...options,
+  };
+  const { home, host, forgeFor, freeBytes, fateOf } = resolvedOptions;
+  const mirrors = new Mirrors(home, freeBytes);
+  return {
+    ...resolvedOptions,
+    mirrors,
+    workspaces: new Workspaces(home, mirrors, fateOf, resolvedOptions.sandboxes.isInPlace !== true),
+    access: new RepositoryAccess(host, forgeFor, mirrors),
+    logs: new AttemptLogs(home),
+    warm: new WarmCache(home, freeBytes),
+    baseResults: new BaseResultCache(),
+    /** Prefix of the process tags of all attempts that run from this peer home. */
+    processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
+  };
+}

@@ -1,0 +1,60 @@
+import { costLimitOf, type ExecutorContext, type ExecutorEvent, type ExecutorOutcome } from '../executor.ts';
+import { checkServerReachable, type SelfHostedModel } from '../self-hosted-model.ts';
+import type { ApiProxyOptions } from './api-proxy.ts';
+import { Meter } from './meter.ts';
+import { RefusalTracker } from './refusals.ts';
+import type { ApiProxy } from './server.ts';
+
+/** The API proxy that an agent's calls go through, and its meter. */
+export interface MeteredProxy {
+  readonly proxy: ApiProxy;
+  readonly meter: Meter;
+}
+
+interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
+  readonly context: ExecutorContext;
+  readonly onEvent: (event: ExecutorEvent) => void;
+  /** True if the calls cost nothing. */
+  readonly isPrepaid: boolean;
+  /** See `Meter`. */
+  readonly settlesLater?: boolean;
+  readonly maxCalls?: number;
+}
+
+/**
+ * Runs an agent behind an API proxy that meters its calls. Every billed call of every agent goes through this function.
+ */
+export async function runMetered(
+  { context, onEvent, isPrepaid, settlesLater, maxCalls, ...proxyOptions }: MeteredRunOptions,
+  run: (meteredProxy: MeteredProxy) => Promise<ExecutorOutcome>,
+): Promise<ExecutorOutcome> {
+  const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, settlesLater, maxCalls);
+  const { startApiProxy } = await import('./api-proxy.ts');
+  const proxy = await startApiProxy({ ...proxyOptions, meter });
+  try {
+    return meter.adjustOutcome(await run({ proxy, meter }));
+  } finally {
+    await proxy.close();
+    meter.settle();
+  }
+}
+
+/**
+ * Like `runMetered`, for the Messages API. The responses that the proxy saw decide whether the agent has reached a
+ * limit.
+ */
+export async function runMeteredMessages(
+  { ownModel, ...options }: MeteredRunOptions & { readonly ownModel: SelfHostedModel | null },
+  run: (
+    meteredProxy: MeteredProxy & { readonly refusals: RefusalTracker },
+    context: ExecutorContext,
+  ) => Promise<ExecutorOutcome>,
+): Promise<ExecutorOutcome> {
+  const unreachable = await checkServerReachable(ownModel);
+  if (unreachable !== null) return unreachable;
+  const refusals = new RefusalTracker();
+  const context = { ...options.context, signal: AbortSignal.any([options.context.signal, refusals.signal]) };
+  return runMetered({ ...options, watch: refusals.watch }, async (meteredProxy) =>
+    refusals.adjustOutcome(await run({ ...meteredProxy, refusals }, context)),
+  );
+}

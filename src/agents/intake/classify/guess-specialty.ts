@@ -1,0 +1,111 @@
+import { compareStrings } from '../../../protocol/values/ids.ts';
+import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './keywords.ts';
+
+/** Only the start of an issue is scanned, because it states the topic. */
+const maxScannedLength = 12_000;
+/** A keyword in the title indicates the topic. In the body, it may be only a passing mention. */
+const titleWeight = 3;
+/** A keyword of weight 1 cannot reach this score alone, even if it also occurs in the title. */
+const minScore = 5;
+/** The best specialty must score this many times higher than the runner-up. Otherwise the text is about both. */
+const minLeadRatio = 1.5;
+const maxPhraseWords = 4;
+const maxKeywordsInReason = 5;
+
+interface Keyword {
+  readonly specialty: KnownSpecialty;
+  readonly word: string;
+  readonly weight: number;
+}
+
+export interface SpecialtyGuess {
+  /** Null if no specialty clearly leads. */
+  readonly specialty: KnownSpecialty | null;
+  readonly reason: string;
+}
+
+/** Guesses an issue's specialty from keywords. Returns null if the issue contains no keyword. */
+export function guessSpecialty(title: string, text: string): SpecialtyGuess | null {
+  const matches = [
+    ...findKeywords(title).map((entry) => ({ ...entry, weight: titleWeight * entry.weight })),
+    ...findKeywords(extractProse(text.slice(0, maxScannedLength))),
+  ];
+  const ranked = keywordSpecialties
+    .map((specialty) => {
+      const hits = matches.filter((entry) => entry.specialty === specialty);
+      return { specialty, own: hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
+    })
+    .filter(({ score }) => score > 0)
+    .sort((a, b) => b.score - a.score || compareStrings(a.specialty, b.specialty));
+  const [best, runnerUp] = ranked;
+  if (best === undefined) return null;
+  if (best.score >= minScore && best.score >= minLeadRatio * (runnerUp?.score ?? 0)) {
+    const strongest = best.own.toSorted((a, b) => b.weight - a.weight || compareStrings(a.word, b.word));
+    const topKeywords = [...new Set(strongest.map(({ word }) => word))].slice(0, maxKeywordsInReason);
+    return { specialty: best.specialty, reason: `title and text: ${topKeywords.join(', ')}` };
+  }
+  const hints = ranked.map(({ specialty }) => specialty).join(', ');
+  return { specialty: null, reason: `title and text hint at ${hints}, but not clearly` };
+}
+
+/** Strips code blocks, HTML comments, quotes and links. Pasted logs mention tools that are unrelated to the topic. */
+const extractProse = (text: string): string =>
+  text
+    .replaceAll(/(```|~~~)[\s\S]*?(?:\1|$)/g, ' ')
+    .replaceAll(/<!--[\s\S]*?(?:-->|$)/g, ' ')
+    .replaceAll(/^>.*$/gm, ' ')
+    .replaceAll(/\bhttps?:\S+/g, ' ');
+
+/** Returns the distinct keywords in the text. A matching phrase takes precedence over its single words. */
+function findKeywords(text: string): readonly Keyword[] {
+  const matches = new Set<Keyword>();
+  const stems = toStems(text);
+  for (let index = 0; index < stems.length; ) {
+    let length = maxPhraseWords;
+    while (length > 1 && !keywordTable.has(stems.slice(index, index + length).join(' '))) length -= 1;
+    const entry = keywordTable.get(stems.slice(index, index + length).join(' '));
+    if (entry !== undefined) matches.add(entry);
+    index += length;
+  }
+  return [...matches];
+}
+
+const toStems = (text: string): readonly string[] => (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).map(stemOf);
+
+/** A crude stemmer: maps singular and plural, or "click", "clicked" and "clicking", to the same string. */
+function stemOf(word: string): string {
+  if (word.length <= 3) return word;
+  return word
+    .replace(/ies$/, 'y')
+    .replace(/(?<![su i])s$/, '')
+    .replace(/e$/, '')
+    .replace(/(?<=\w{4})(?:ed|ing)$/, '');
+}
+
+const splitList = (list: string): readonly string[] =>
+  list.split(',').map((item) => item.trim().replaceAll(/\s+/g, ' '));
+const toStemmedPhrase = (word: string): string => toStems(word).join(' ');
+
+const keywordTable: ReadonlyMap<string, Keyword> = new Map(
+  keywordSpecialties.flatMap((specialty) =>
+    keywordWeights.flatMap((weight) =>
+      splitList(keywords[specialty][weight]).map(
+        (word) => [toStemmedPhrase(word), { specialty, word, weight }] as const,
+      ),
+    ),
+  ),
+);
+const labelTable: ReadonlyMap<string, KnownSpecialty> = new Map(
+  keywordSpecialties.flatMap((specialty) =>
+    splitList(labelKeywords[specialty]).map((word) => [toStemmedPhrase(word), specialty] as const),
+  ),
+);
+
+/** Returns the specialty that a label's text indicates, or null. */
+export function specialtyOfLabel(label: string): KnownSpecialty | null {
+  // A label in the past tense, such as `tested`, describes a status and not a topic.
+  if (/\w{4}ed$/.test(label)) return null;
+  const phrase = toStemmedPhrase(label);
+  const entry = keywordTable.get(phrase);
+  return labelTable.get(phrase) ?? (entry !== undefined && entry.weight >= 2 ? entry.specialty : null);
+}

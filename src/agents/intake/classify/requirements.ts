@@ -1,0 +1,38 @@
+import type { Draft } from '../../../protocol/record.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { guessSpecialty } from './guess-specialty.ts';
+import { specialtiesOfLabels } from './labels.ts';
+
+type Requirements = Draft['requires'];
+
+/** The parts of an issue that are used to classify it. */
+export interface IssueContent {
+  readonly title: string;
+  readonly text: string;
+  readonly labels: readonly string[];
+}
+
+/**
+ * Infers the specialties that a task needs from its labels, or else from keywords. They raise a peer's bid score, but
+ * are not mandatory.
+ */
+export function inferRequirements({ title, text, labels }: IssueContent): Requirements {
+  const fromLabels = specialtiesOfLabels(labels);
+  if (fromLabels !== null) return softRequirements(fromLabels.specialties, fromLabels.reason);
+  const guess = guessSpecialty(title, text);
+  if (guess === null) return softRequirements([], 'no label or keyword names a specialty');
+  return softRequirements(guess.specialty === null ? [] : [guess.specialty], guess.reason);
+}
+
+const softRequirements = (specialties: readonly string[], reason: string): Requirements => ({
+  specialties: [...specialties],
+  explicit: false,
+  reason: reason.slice(0, Limits.line),
+});
+
+/** Creates mandatory requirements from specialties that the user named. */
+export const explicitRequirements = (specialties: readonly string[]): Requirements => ({
+  specialties: [...specialties],
+  explicit: true,
+  reason: 'asked for by name',
+});

@@ -1,0 +1,130 @@
+import { oneLine } from '../../base/lines.ts';
+import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
+import type { ExcludedChanges } from '../../git/commit/workflows.ts';
+import { toCodeBlock } from '../../github/text/code-block.ts';
+import { sanitizeSummary } from '../../github/text/summary.ts';
+import type { Verdict } from '../../project/testing/verdict.ts';
+import type { Task } from '../../protocol/record.ts';
+import { shortTaskId } from '../../protocol/values/ids.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import { type Review, reviewText } from '../review/review.ts';
+import { verdictText } from '../testing/verdict-text.ts';
+
+/** The details of the work that go into the pull request's description. */
+export interface WorkDescription {
+  /** Written by the agent. */
+  readonly summary: string | null;
+  readonly verdict: Verdict;
+  /** Null if no review was requested. */
+  readonly review?: Review | null;
+  /** The workflow changes that were excluded from the commit. Null if all of the work is published. */
+  readonly leftOut?: ExcludedChanges | null;
+  /** The commit's subject line. Defaults to the task's title. */
+  readonly title?: string;
+  /** The name of the base branch, if its history was rewritten during the work and the work was rebased onto it. */
+  readonly rewritten?: string | null;
+  /** The name of the base branch, if its tip was merged into the finished work. */
+  readonly mergedWith?: string | null;
+  /** Whether the base branch requires signed commits and these commits are unsigned. */
+  readonly lacksSignature?: boolean;
+  /** Files and folders that a tool or the agent left behind, and that are not published. */
+  readonly leftBehind?: readonly string[];
+  /** Whether the repository's commits are usually signed off, and this one is not. */
+  readonly lacksSignOff?: boolean;
+  /** Tests that the change deletes or skips. Absent if unknown. */
+  readonly weakened?: WeakenedTests;
+  /** The models that worked on the task, in order of use. Absent if unknown. */
+  readonly models?: readonly string[];
+  /** The files that a follow-up changed. Absent if unknown. */
+  readonly files?: readonly string[];
+}
+
+/** Formats the title and body of the pull request. `costUsd` covers all attempts. */
+export function formatPullRequest(
+  task: Task,
+  attempt: number,
+  description: WorkDescription,
+  costUsd: number,
+): { readonly title: string; readonly body: string } {
+  const { summary, verdict, leftOut = null, rewritten = null, lacksSignOff = false, weakened } = description;
+  const { title = task.body.title, leftBehind = [], review = null } = description;
+  const { source } = task.body;
+  const verdictSection = verdictText(verdict);
+  const summarySection = summary === null ? '' : sanitizeSummary(summary);
+  const sections = [
+    ...(source.type === 'issue' ? [`Closes #${source.number}.`] : []),
+    ...(verdictSection === null ? [] : [verdictSection]),
+    ...(review === null ? [] : [reviewText(review)]),
+    ...(rewritten === null ? [] : [rewrittenText(rewritten)]),
+    ...(description.mergedWith ? [mergedText(description.mergedWith)] : []),
+    ...(description.lacksSignature ? [missingSignatureText] : []),
+    ...(lacksSignOff ? [missingSignOffText] : []),
+    ...(weakened === undefined ? [] : weakenedText(weakened)),
+    ...(leftBehind.length === 0 ? [] : [leftBehindText(leftBehind)]),
+    ...(leftOut === null ? [] : [leftOutText(leftOut, shortTaskId(task.id))]),
+    ...(summarySection === '' ? [] : [`### Summary by the agent\n\n${summarySection}`]),
+    '---',
+    `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${modelsText(description)}.${costText(costUsd, attempt)}`,
+  ];
+  return { title: sanitizeLineForForge(title, 250), body: sections.join('\n\n') };
+}
+
+const rewrittenText = (branch: string): string =>
+  `Somebody replaced the history of \`${oneLine(branch, 200)}\` during the work. This change was then moved to the new history, and not tested there.`;
+
+const mergedText = (branch: string): string =>
+  `A workflow changed on \`${oneLine(branch, 200)}\` during the work. This change was then merged with that branch, and not tested again.`;
+
+const missingSignatureText = [
+  '**Not signed**, although the base takes only signed commits. Run `git rebase --gpg-sign --force-rebase` on this branch,',
+  'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
+].join(' ');
+
+const leftBehindText = (paths: readonly string[]): string =>
+  `**Not included:** files that a tool wrote, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
+
+const missingSignOffText = [
+  '**Not signed off**, although most commits here are. Only you can certify that you may contribute this change.',
+  'Run `git rebase --signoff` on this branch, or let your PCs do it: set `signOff` in their `config.json`.',
+].join(' ');
+
+/**
+ * Lists deleted and skipped tests. Removing a test is an easy way to make a suite pass, so reviewers should check these
+ * first.
+ */
+const weakenedText = ({ deleted, skipped }: WeakenedTests): readonly string[] => [
+  ...(deleted.length === 0 ? [] : [`**Deleted tests:**\n\n${toCodeBlock(deleted.join('\n'), 2_000)}`]),
+  ...(skipped.length === 0
+    ? []
+    : [`**Some tests in these files no longer run:**\n\n${toCodeBlock(skipped.join('\n'), 2_000)}`]),
+];
+
+/** Maximum length of an inlined patch, in characters. GitHub allows 65,536 for the whole description. */
+const maxPatchLength = 20_000;
+
+/**
+ * Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. The code fence is
+ * longer than any run of backticks in the patch, so the patch cannot close the block.
+ */
+function leftOutText({ files, patch }: ExcludedChanges, task: string): string {
+  const risk = 'would run with the secrets of this repository before anybody has reviewed them';
+  const intro = `**Not included: changes to workflows**, which ${risk}.`;
+  const backtickRuns = patch.slice(0, maxPatchLength).match(/`+/g) ?? [];
+  const fence = '`'.repeat(1 + Math.max(2, ...backtickRuns.map(({ length }) => length)));
+  if (patch.length + 2 * fence.length <= maxPatchLength) {
+    return `${intro} To add them, apply this patch with \`git apply\`:\n\n${fence}diff\n${patch}${fence}`;
+  }
+  const list = toCodeBlock(files.join('\n'), 2_000);
+  return `${intro} The patch is too long for this page: \`peer logs ${task}\` shows it. It changes:\n\n${list}`;
+}
+
+const modelsText = ({ models = [] }: WorkDescription): string =>
+  models.length === 0 ? '' : `, with ${models.map((name) => `\`${name}\``).join(', then ')}`;
+
+/**
+ * Returns an empty string if no agent reported a cost. The text omits the number of attempts, because some may never
+ * have started.
+ */
+const costText = (costUsd: number, attempt: number): string =>
+  costUsd === 0 ? '' : ` It cost ${formatUsd(costUsd)}${attempt > 1 ? ' over all attempts' : ''}.`;

@@ -1,0 +1,55 @@
+import { mkdtemp } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { commitTree, type GitIdentity, readMessage } from '../../git/commit/commit.ts';
+import { applyChanges } from '../../git/commit/rewritten.ts';
+import { removeFolder } from '../../git/folders.ts';
+import { gitOutput, gitOutputOrNull } from '../../git/git-queries.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import { RefusalError } from '../forge/refusal.ts';
+
+interface UpdateFromBaseDeps {
+  readonly workspace: Workspace;
+  readonly identity: GitIdentity;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Brings `commit` up to date with the tip of the base branch, and returns the new commit. A single commit is rebased.
+ * Several commits get a merge commit. Returns null if `commit` already contains the tip.
+ * @throws Refusal on a conflict.
+ */
+export async function updateFromBase(
+  { workspace, identity, signal }: UpdateFromBaseDeps,
+  commit: CommitId,
+  base: string,
+): Promise<CommitId | null> {
+  const { publishDir, mirror } = workspace;
+  const options = { gitDir: publishDir, signal };
+  await workspace.fetch(signal);
+  const baseTip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${base}`], {
+    gitDir: mirror.dir,
+    signal,
+  });
+  const mergeBase = baseTip === null ? null : await gitOutputOrNull(['merge-base', commit, baseTip], options);
+  if (baseTip === null || mergeBase === null || mergeBase === baseTip) return null;
+  const scratch = await mkdtemp(join(dirname(publishDir), 'merge-'));
+  const [from, to] = [commitIdSchema.parse(mergeBase), commitIdSchema.parse(baseTip)];
+  const tree = await applyChanges({ publishDir, scratch, signal }, commit, from, to).finally(() =>
+    removeFolder(scratch),
+  );
+  if (tree === null) {
+    const reason = `GitHub takes the work only with the newest workflows of \`${base}\`, and it conflicts with that branch`;
+    throw new RefusalError(reason, {
+      by: 'agent',
+      fix: `Run \`git merge origin/${base}\`, and resolve the conflicts.`,
+    });
+  }
+  const show = (format: string): Promise<string> => gitOutput(['log', '-1', `--format=${format}`, commit], options);
+  const isSingleCommit = (await show('%P')) === mergeBase;
+  // Copy the trailers to the merge commit: the tip's trailers identify the task that owns the branch.
+  const message = isSingleCommit
+    ? await readMessage(commit, options)
+    : `Merge branch '${base}'\n\n${await show('%(trailers)')}`;
+  return commitTree(identity, { message, trailers: [], tree, parents: isSingleCommit ? [to] : [commit, to] }, options);
+}

@@ -1,0 +1,108 @@
+import { mkdir, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../base/exit.ts';
+import { clip, oneLine } from '../../base/lines.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { unpackCheckpoint } from '../../git/bundle.ts';
+import { cloneFolderName } from '../../git/clone.ts';
+import { removeFolder } from '../../git/folders.ts';
+import { fetchCommit } from '../../git/mirror.ts';
+import { createDisposableClone } from '../../git/workspace/disposable-clone.ts';
+import type { Task } from '../../protocol/record.ts';
+import type { PeerId } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
+import { AgentRuns } from '../attempt/agent-runs.ts';
+import type { JobDeps } from '../attempt/job-deps.ts';
+import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
+import { reviewer as specialist } from './remarks.ts';
+
+export interface RemoteReviewJob {
+  readonly task: Task;
+  readonly request: ReviewRequest;
+  /** The PC that did the work and holds its checkpoint. */
+  readonly from: PeerId;
+  readonly executor: Executor;
+  readonly onNews: (update: ReviewUpdate) => void;
+  readonly signal: AbortSignal;
+}
+
+type RemoteReviewDeps = Pick<JobDeps, 'home' | 'files' | 'forgeFor' | 'sandboxes' | 'mirrors' | 'processTagPrefix'>;
+
+/** Reviews a change on behalf of another PC. Never rejects. */
+export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob): Promise<ReviewUpdate> {
+  let latest: ReviewUpdate = { progress: '', costUsd: null };
+  const sendUpdate = (update: Partial<ReviewUpdate>): void => {
+    latest = { ...latest, ...update };
+    job.onNews(secrets.redactDeep(latest));
+  };
+  const finalUpdate = (summary: string | null, errorMessage: string | null): ReviewUpdate =>
+    secrets.redactDeep({ ...latest, end: { said: summary, trouble: errorMessage } });
+  try {
+    const outcome = await runReview(deps, job, sendUpdate);
+    if (outcome.type === 'finished') return finalUpdate(clip(outcome.summary ?? '', Limits.prompt / 2), null);
+    const reason = outcome.type === 'failed' ? outcome.reason : 'it has reached its usage limit, or cannot go on';
+    return finalUpdate(null, oneLine(reason, Limits.reason));
+  } catch (error) {
+    return finalUpdate(null, oneLine(messageOf(error), Limits.reason));
+  }
+}
+
+async function runReview(
+  { home, files, forgeFor, sandboxes, mirrors, processTagPrefix }: RemoteReviewDeps,
+  { task, request, from, executor, signal }: RemoteReviewJob,
+  sendUpdate: (update: Partial<ReviewUpdate>) => void,
+): Promise<ExecutorOutcome> {
+  const { repository, source } = task.body;
+  const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
+  if ('noAccess' in forge) return { type: 'failed', reason: 'cannot read the repository there' };
+  // If the peer is killed, the next start cleans up this folder.
+  const folder = join(home, 'work');
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const root = await mkdtemp(join(folder, 'review-'));
+  const sandbox = sandboxes.open(() => {});
+  let release = (): void => {};
+  try {
+    const remote = await forge.remote();
+    const mirror = await mirrors.acquire(remote, signal);
+    release = mirror.release;
+    const mirrorDir = mirror.dir;
+    const { blob, base, commit } = request.work;
+    const file = await files.fetch(task.id, blob, [from], signal);
+    await fetchCommit(mirrorDir, remote, base, signal);
+    const [gitDir, scratch] = [join(root, 'saved.git'), join(root, 'scratch')];
+    await mkdir(scratch);
+    await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
+    const copy = await createDisposableClone({
+      root,
+      name: cloneFolderName(repository),
+      mirrorDir,
+      from: gitDir,
+      commit,
+      signal,
+    });
+    const { wallMs, idleMs, costUsd } = request.limits;
+    const { leftTodayUsd } = request;
+    const limitedTask = { ...task, body: { ...task.body, limits: { ...task.body.limits, wallMs, idleMs } } };
+    const runs = new AgentRuns({
+      job: {
+        task: limitedTask,
+        attempt: 1,
+        spendableUsd: costUsd,
+        ...(leftTodayUsd !== undefined && { leftTodayUsd }),
+      },
+      sandbox,
+      processTagPrefix,
+      signal,
+      onEvent: (event) => {
+        if (event.type === 'progress') sendUpdate({ progress: oneLine(event.text, Limits.line) });
+        if (event.type === 'usage') sendUpdate({ costUsd: event.costUsd });
+      },
+    });
+    return await runs.run(executor, { ...copy, specialist, prompt: request.prompt, followUp: null });
+  } finally {
+    await sandbox.close();
+    await removeFolder(root);
+    release();
+  }
+}

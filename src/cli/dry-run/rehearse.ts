@@ -1,0 +1,115 @@
+import { mkdir } from 'node:fs/promises';
+import { createForgeResolver } from '../../agents/forge/select.ts';
+import { projectSettingsFor } from '../../agents/testing/project-settings.ts';
+import { formatWithFolder } from '../../agents/testing/setup-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { usageError } from '../../base/exit.ts';
+import { oneLine } from '../../base/lines.ts';
+import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
+import { loadNormalizedConfig } from '../../daemon/config.ts';
+import { defaultIdleMs, defaultWallMs, resolveRepository } from '../../daemon/requests/draft.ts';
+import { resolveStartOptions, type StartFlags } from '../../daemon/start-options.ts';
+import { createRunningFolder, removeIfEmpty } from '../../git/workspace/running-folder.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { noTestsExitCode } from '../../project/checkout.ts';
+import { dryRun } from '../../project/dry-run.ts';
+import type { ShellEvent } from '../../project/shell/shell.ts';
+import { formatRepository } from '../../protocol/record.ts';
+import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
+import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
+import { noSandboxFactory } from '../../sandbox/sandbox.ts';
+import { withSharedAccess } from '../../sandbox/sharing.ts';
+import type { Context } from '../context.ts';
+import { summarizeRehearsal } from './checks.ts';
+
+const limits = { wallMs: defaultWallMs, idleMs: defaultIdleMs };
+/** How many trailing lines of a failed command's output are shown. */
+const maxTailLines = 20;
+const progressIntervalMs = 10_000;
+
+/**
+ * Runs `peer doctor --repo`: clones, sets up and tests a repository without an agent. Progress and the output of failed
+ * commands go to stderr.
+ */
+export async function rehearseRepository(context: Context, repo: string, flags: StartFlags) {
+  const { env, err } = context;
+  const home = locateHome(env);
+  const options = resolveStartOptions(flags, await loadNormalizedConfig(env, home), null);
+  const repository = await resolveRepository(context, { repo }, {});
+  const sandboxSupport = await openSandboxes({
+    mode: options.sandbox,
+    peerHome: home.folder,
+    allowHosts: options.allowHosts,
+  });
+  if (sandboxSupport.type === 'none' && options.sandbox === 'require')
+    throw usageError(`no sandbox: ${sandboxSupport.reason}`);
+  const forge = createForgeResolver(env)(repository);
+  if ('noAccess' in forge) throw usageError('no login for GitHub: set GITHUB_TOKEN, or run `gh auth login`');
+
+  const isSandboxed = sandboxSupport.type === 'sandbox';
+  const checks: Check[] = [
+    {
+      name: 'sandbox',
+      ...(isSandboxed ? goodFinding(sandboxSupport.sandboxes.name ?? '') : warningFinding(sandboxSupport.reason)),
+    },
+  ];
+  const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
+  const sandbox = sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`));
+  await mkdir(home.scratch, { recursive: true, mode: 0o700 });
+  const scratch = sandbox.isInPlace ? await createRunningFolder(home.folder, 'rehearsals', home.scratch) : home.scratch;
+  const abortController = new AbortController();
+  const onSignal = (): void => abortController.abort(usageError('the rehearsal was stopped'));
+  process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
+  try {
+    err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
+    const rehearsal = await dryRun({
+      repository,
+      remote: await forge.remote(),
+      settings: projectSettingsFor(repository, options),
+      sandbox,
+      scratch,
+      limits,
+      signal: abortController.signal,
+      onCloned: (branch, tookMs) =>
+        checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
+      onEvent: createShellReporter(context, checks),
+    });
+    const summary = summarizeRehearsal(rehearsal, formatRepository(repository));
+    return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
+  } finally {
+    process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
+    await sandbox.close();
+    if (sandbox.isInPlace) await removeIfEmpty(scratch);
+  }
+}
+
+/** Creates a listener that prints progress and appends a check to `checks` for each command. */
+function createShellReporter({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
+  let lastPrintedAt = 0;
+  return (event) => {
+    const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
+    if (event.type === 'output') {
+      if (!isTerminal || event.line.trim() === '' || performance.now() - lastPrintedAt < progressIntervalMs) return;
+      err(`  ${oneLine(event.line, 100)}`);
+    } else if (event.type === 'started') {
+      err(`${name} …`);
+    } else {
+      const { stage, failure, tookMs } = event;
+      const durationText = `(${formatElapsed(tookMs)})`;
+      const hasNoTests = stage === 'test' && failure?.code === noTestsExitCode;
+      if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
+      else if (stage === 'install')
+        checks.push({ name: stage, ...warningFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+      else checks.push({ name: stage, ...badFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+      if (failure?.tail && !hasNoTests)
+        err(
+          failure.tail
+            .split('\n')
+            .slice(-maxTailLines)
+            .map((line) => `  ${line}`)
+            .join('\n'),
+        );
+    }
+    lastPrintedAt = performance.now();
+  };
+}

@@ -1,0 +1,115 @@
+import { z } from 'zod';
+import type { TargetCheckResult } from '../../agents/intake/check-target.ts';
+import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
+import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
+import type { Environment } from '../../github/api/settings.ts';
+import type { FoundIssue } from '../../github/blocked/blockers.ts';
+import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import type { ControlErrorCode } from '../../peer/control/errors.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
+
+export const issueSchema = z.object({
+  repository: z.object({ owner: z.string(), name: z.string() }),
+  key: z.string().transform((key) => key as TaskKey),
+  number: z.int(),
+  title: z.string(),
+  text: z.string(),
+  truncated: z.boolean(),
+  strangers: z.int(),
+  labels: z.array(z.string()),
+  url: z.string(),
+  author: z.string(),
+  state: z.enum(['open', 'closed']),
+  branch: z.string().exactOptional(),
+  blockedBy: z.array(z.string()).exactOptional(),
+  solvedBy: z.array(z.string()).exactOptional(),
+});
+/** The result of checking that a repository, base branch and folder are accessible. */
+export const placeCheckSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('there') }),
+  z.object({ type: z.enum(['hidden', 'unasked']), reason: z.string() }),
+]);
+export const loginSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('none') }),
+  z.object({ type: z.literal('valid'), login: z.string() }),
+  z.object({ type: z.literal('refused'), reason: z.string() }),
+]);
+const rightSchema = z.object({ what: z.string(), permission: z.string() });
+/** Null if the peer has no login. */
+export const rightsSchema = z.object({ missing: z.array(rightSchema), unknown: z.array(rightSchema) }).nullable();
+/** The GitHub login of the peer. */
+export type GitHubLoginView = z.infer<typeof loginSchema>;
+
+/**
+ * Creates the GitHub lookups for submitting a task. Each lookup goes through the running peer and its login, and falls
+ * back to this shell's login.
+ */
+export function createGitHubSources(client: ControlClient, env: Environment): SubmissionLookups {
+  const askWithFallback = async <T>(
+    path: string,
+    schema: z.ZodType<T>,
+    body: object,
+    lookUpLocally: () => Promise<T>,
+  ): Promise<T> => {
+    try {
+      return await client.requestJson(path, schema, { method: 'POST', body });
+    } catch (error) {
+      // A temporary client does not have these routes.
+      if (hasCode(error, 'not-found')) return lookUpLocally();
+      if (!hasCode(error, 'forge') || !(await hasShellLogin(env))) throw error;
+      // If this shell's login fails too, report the peer's error: the shell's login may be stale or wrong.
+      return lookUpLocally().catch(() => Promise.reject(error));
+    }
+  };
+  return {
+    fetchIssue: ({ owner, name }, number, allComments) =>
+      askWithFallback<FoundIssue>(
+        gitHubRoutePaths.issue,
+        issueSchema,
+        { owner, name, number, allComments },
+        async () => {
+          const { findIssue } = await import('../../github/blocked/blockers.ts');
+          return findIssue(env, { owner, name }, number, { allComments });
+        },
+      ),
+    checkPlace: async ({ repository, base, path }) => {
+      const { checkTarget } = await import('../../agents/intake/check-target.ts');
+      const lookUpLocally = () => checkTarget(env, { repository, base, path });
+      // For repositories outside GitHub, git uses the user's own keys, so the peer is not needed.
+      if (repository.type !== 'github') return lookUpLocally();
+      const peerResult = await askWithFallback<TargetCheckResult>(
+        gitHubRoutePaths.place,
+        placeCheckSchema,
+        { repository, base, path },
+        lookUpLocally,
+      );
+      return peerResult.type !== 'there' && (await hasShellLogin(env)) ? lookUpLocally() : peerResult;
+    },
+    hasTaskFor: async (issue) => {
+      try {
+        await client.task(issue);
+        return true;
+      } catch (error) {
+        if (hasCode(error, 'not-found')) return false;
+        throw error;
+      }
+    },
+    isAlone: async () => (await client.peers()).peers.every(({ self }) => self),
+  };
+}
+
+const hasCode = (error: unknown, code: ControlErrorCode): boolean =>
+  error instanceof ControlError && error.code === code;
+
+const hasShellLogin = async (env: Environment): Promise<boolean> =>
+  (await import('../../github/api/access.ts')).hasLogin(env);
+
+/** Fetches the running peer's GitHub login. Returns null if the peer does not respond. */
+export async function fetchPeerLogin(client: ControlClient): Promise<GitHubLoginView | null> {
+  try {
+    return await client.requestJson(gitHubRoutePaths.login, loginSchema);
+  } catch (error) {
+    if (error instanceof ControlError) return null;
+    throw error;
+  }
+}

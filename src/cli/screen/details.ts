@@ -1,0 +1,122 @@
+import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
+import { wrap } from '../../base/width.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import { taskSubjectOf } from '../../view/follow-ups.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
+import { agentsText, isCostUnknown, isWorkedOn, lostText, unavailableText } from '../../view/peer-text.ts';
+import { type DetailRow, taskDetails } from '../../view/task-details.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import {
+  attemptText,
+  displayHistory,
+  failureText,
+  type PeerNameLookup,
+  statusWord,
+  submitterText,
+} from '../../view/task-text.ts';
+import type { PeerRow } from './rows.ts';
+import type { ScreenState } from './state.ts';
+import { type Line, type Style, span } from './terminal/text.ts';
+
+const labelWidth = 10;
+
+/** Highlights for the fields that need the user's attention, by label. */
+const stylesByLabel: Readonly<Record<string, readonly Style[]>> = {
+  failed: ['red'],
+  limit: ['red'],
+  next: ['bold'],
+  stalled: ['bold'],
+};
+
+/** Renders labelled fields, each wrapped to at most `maxLinesPerField` lines. */
+function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerField: number): readonly Line[] {
+  // Some labels are longer: `cancelled`, and times with a date.
+  const labelColumnWidth = Math.max(
+    labelWidth,
+    ...fields.map(([label, text]) => (text === null ? 0 : label.length + 2)),
+  );
+  return fields.flatMap(([label, text]) => {
+    if (text === null) return [];
+    const styledText = span(text, ...(stylesByLabel[label] ?? []));
+    const lines = wrap(styledText.text, Math.max(10, width - labelColumnWidth - 1));
+    // Join the overflow onto the last line, so that the screen truncates it with an ellipsis. Text that contains a
+    // command is never truncated.
+    const isTruncated = lines.length > maxLinesPerField && !text.includes('`');
+    const visibleLines = isTruncated
+      ? [...lines.slice(0, maxLinesPerField - 1), lines.slice(maxLinesPerField - 1).join(' ')]
+      : lines;
+    return visibleLines.map((line, index) => [
+      span(` ${(index === 0 ? label : '').padEnd(labelColumnWidth - 1)}`, 'dim'),
+      { text: line, styles: styledText.styles },
+    ]);
+  });
+}
+
+/** Renders a task's details. The most important lines come first, because the rest may not fit. */
+export const taskDetailLines = (
+  { nameOf, nowMs }: ScreenState,
+  task: TaskJson,
+  width: number,
+  maxLinesPerField: number,
+): readonly Line[] =>
+  fieldLines(
+    [
+      ['task', originText(task, nameOf, nowMs)],
+      [statusWord(task), failureText(task)],
+      ...taskDetails(task, nameOf, nowMs),
+      ...task.attempts
+        .toReversed()
+        .map((attempt, index): DetailRow => [index === 0 ? 'attempt' : '', attemptText(attempt, task, nameOf, nowMs)]),
+    ],
+    width,
+    maxLinesPerField,
+  );
+
+function originText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
+  const { id, createdAt, priority } = task;
+  const priorityText = priority === 'normal' ? [] : [`${priority} priority`];
+  const from = `from ${submitterText(task, nameOf)} ${formatElapsed(nowMs - Date.parse(createdAt))} ago`;
+  return [id.slice(0, 8), taskSubjectOf(task), ...priorityText, from].join(' · ');
+}
+
+/** Renders a task's history, newest first. */
+export const historyLines = (task: TaskJson, width: number): readonly Line[] =>
+  fieldLines(
+    displayHistory(task)
+      .toReversed()
+      .map(({ at, event, detail }) => [formatLocalTime(at), `${event}: ${detail}`]),
+    width,
+    4,
+  );
+
+/** Renders the details of a row in the PC list. */
+export function peerDetailLines(
+  state: ScreenState,
+  row: PeerRow,
+  width: number,
+  maxLinesPerField: number,
+): readonly Line[] {
+  if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
+  if ('refused' in row) return [[span(row.refused)]];
+  const fields: readonly DetailRow[] = [
+    ['now', `${lostText(row.lost, state.nowMs)} without a goodbye`],
+    ['why', 'it was switched off, fell asleep, crashed or lost its network'],
+    ['next', 'other PCs continue its tasks'],
+  ];
+  return fieldLines(fields, width, maxLinesPerField);
+}
+
+function peerFields({ nowMs, tasks, titleOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
+  const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && isWorkedOn(task));
+  return [
+    ['load', `${peer.running} of ${pluralize(peer.capacity, 'slot')}`],
+    ['limit', unavailableText(peer, nowMs)],
+    ...activeTasks.map((task, index): DetailRow => [index === 0 ? 'works on' : '', titleOf(task)]),
+    ['agent', agentsText(peer, nowMs)],
+    ['sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')],
+    ['best at', peer.specialties.join(', ') || 'nothing in particular'],
+    ['today', isCostUnknown(peer) ? null : formatUsd(peer.spentTodayUsd ?? 0)],
+    ['seen', peer.connected ? 'now' : `${formatElapsed(peer.lastSeenMs)} ago`],
+    ['version', `${peer.version}, ${peer.peer}`],
+  ];
+}

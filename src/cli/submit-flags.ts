@@ -1,0 +1,85 @@
+import { resolve } from 'node:path';
+import { usageError } from '../base/exit.ts';
+import { parseList } from '../base/user-input/list.ts';
+import { parseReference } from '../base/user-input/reference.ts';
+import { formatFileLocation, readText, readTextStream, TextError } from '../base/user-input/text-file.ts';
+import {
+  createIssueRequest,
+  createPromptRequest,
+  type SubmitRequest,
+  type TaskOptions,
+} from '../daemon/requests/draft.ts';
+import { Limits } from '../protocol/values/limits.ts';
+import type { Context } from './context.ts';
+
+/** The flags of `peer submit`. */
+export interface SubmitFlags extends TaskOptions {
+  /** Each issue, prompt and file becomes a separate task. */
+  readonly issue?: readonly string[];
+  readonly prompt?: readonly string[];
+  readonly file?: readonly string[];
+  readonly here?: boolean;
+  /** The conversation id, or true if `--session` has no value. */
+  readonly session?: string | true;
+  readonly follow?: boolean;
+  readonly json?: boolean;
+}
+
+/**
+ * Converts the flags of `peer submit` into one request per task.
+ * @throws CliError or RepositoryError for invalid or conflicting flags.
+ */
+export async function parseSubmitFlags(context: Context, flags: SubmitFlags): Promise<readonly SubmitRequest[]> {
+  const { issue = [], file = [], here, session } = flags;
+  if (session !== undefined && here !== true)
+    throw usageError('--session needs --here: a conversation goes with its work');
+  const skipsDefaultPrompt = session === undefined || issue.length + file.length > 0;
+  const prompt = flags.prompt ?? (skipsDefaultPrompt ? [] : ['Finish the work of this conversation']);
+  const givenSources = [issue, prompt, file].filter(({ length }) => length > 0);
+  if (givenSources.length === 0) {
+    throw usageError('say what to do: give an issue, --prompt or --file, such as `peer submit 7`');
+  }
+  if (prompt.length > 0 && issue.some((text) => !/\d/.test(text))) {
+    throw usageError("put the whole prompt in quotes, such as --prompt 'Fix the typo'");
+  }
+  if (givenSources.length > 1) throw usageError('give only one of issues, --prompt and --file');
+  const requests: SubmitRequest[] = [];
+  for (const text of issue.flatMap(splitIssueList)) requests.push(await createIssueRequest(context, text, flags));
+  for (const text of prompt)
+    requests.push(await createPromptRequest(context, text === '-' ? await readPrompt(context, text) : text, flags));
+  for (const path of file) requests.push(await createPromptRequest(context, await readPrompt(context, path), flags));
+  if (here === true && requests.length > 1)
+    throw usageError('--here hands your work to one task: give one issue or prompt');
+  return requests;
+}
+
+/**
+ * Splits a list of issue references, such as `21,22`, `acme/widgets#21,22` or the lines `1. #21` and `2. #22`. Returns
+ * any other text as a single item.
+ */
+export function splitIssueList(text: string): readonly string[] {
+  const items = parseList(text.replaceAll(/^\s*(?:[-*•]|\d+[.)])\s+(?=\D)/gm, ''), { spaces: true });
+  if (items.length === 0 || !items.every((item) => parseReference(item)?.number != null)) return [text];
+  let repository = '';
+  return items.map((item) => {
+    const { owner, name, number } = parseReference(item) ?? {};
+    if (owner != null) repository = `${owner}/${name}`;
+    return name == null && repository !== '' ? `${repository}#${number}` : item;
+  });
+}
+
+/** Reads a prompt from a file, or from stdin if `file` is `-`. */
+export async function readPrompt(context: Context, file: string): Promise<string> {
+  const source = file === '-' ? 'standard input' : file;
+  const limit = Limits.prompt;
+  try {
+    const { text, warning } = await (file === '-'
+      ? readTextStream(context.input(), limit)
+      : readText(resolve(context.cwd, file), { limit, mayBePipe: true }));
+    if (warning !== null) context.err(`note: ${source} is ${warning}`);
+    return text;
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw usageError(`cannot read ${formatFileLocation(source, error.line)}: ${error.message}`);
+  }
+}

@@ -1,0 +1,104 @@
+import { messageOf } from '../../base/exit.ts';
+import { spawn } from '../../base/supervisor.ts';
+import { foundTaskJson } from '../../peer/control/json.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { PeerService } from '../../peer/service.ts';
+import { endTimeOf } from '../../protocol/state.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+import type { Channel } from './channels.ts';
+import { type Notice, nextNotice } from './notice.ts';
+import { openSentNotifications } from './sent-notifications.ts';
+
+/** Delay before a waiting task triggers a notification. Long enough for a PC to restart. */
+const waitingMs = 60_000;
+/** Delay before the first retry of a failed delivery. Retries stop after `retryTimeoutMs`. */
+const retryAfterMs = 30_000;
+const retryTimeoutMs = 10 * 60_000;
+
+/** The notification channels. A null channel is disabled. */
+export interface Channels {
+  /** Notifies about tasks that were submitted on this PC. */
+  readonly desktop: Channel | null;
+  /** The user's command or webhook. Notifies about all tasks of the mesh. */
+  readonly own: Channel | null;
+}
+
+interface Options {
+  /** The file that records sent notifications. */
+  readonly path: string;
+  readonly channels: Channels;
+  readonly log: Log;
+  /** How long a task must wait for a PC before it triggers a notification. */
+  readonly waitingMs?: number;
+  readonly retryAfterMs?: number;
+}
+
+/** Sends notifications when tasks finish, fail or need the user. Returns a function that stops the notifier. */
+export async function startNotifier(
+  service: Pick<PeerService, 'self' | 'view' | 'subscribe'>,
+  { path, channels, log, ...options }: Options,
+): Promise<() => void> {
+  const sentNotifications = await openSentNotifications(path, Date.now());
+  const shutdown = new AbortController();
+  const waitTimers = new Map<TaskId, NodeJS.Timeout>();
+  let sendQueue = Promise.resolve();
+
+  const send = async (notice: Notice, isSubmittedHere: boolean): Promise<void> => {
+    if (shutdown.signal.aborted) return;
+    // Persist before sending: after a crash, a missed notification is better than a duplicate.
+    await sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
+    const { desktop, own } = channels;
+    const [desktopError, deliveryError] = await Promise.all([
+      isSubmittedHere ? desktop?.(notice, shutdown.signal) : null,
+      own?.(notice, shutdown.signal),
+    ]);
+    if (desktopError) log('debug', 'notify', { reason: `no notification on the desktop: ${desktopError}` });
+    if (!deliveryError) return;
+    log('warn', 'notify', { reason: `"notify" in config.json failed: ${deliveryError}` });
+    // Skip the retry if a newer notification about the task has superseded this one.
+    const retry = async (): Promise<void> => {
+      const retryError =
+        sentNotifications.lastSent(notice.task as TaskId) === notice.event
+          ? await own?.(notice, shutdown.signal)
+          : null;
+      if (retryError) throw new Error(retryError);
+    };
+    const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(retryTimeoutMs)]);
+    setTimeout(
+      () => retryUntil.aborted || spawn('"notify" in config.json', retry, { retryUntil }),
+      options.retryAfterMs ?? retryAfterMs,
+    ).unref();
+  };
+
+  const checkTask = (id: TaskId, hasWaited = false): void => {
+    const view = service.view();
+    const taskView = view.task(id);
+    if (taskView === null) return;
+    const { body } = taskView.task;
+    if (!sentNotifications.isNotifiable(id, endTimeOf(body, taskView.state), Date.now())) return;
+    const notice = nextNotice(foundTaskJson(view, { type: 'found', view: taskView }), sentNotifications.lastSent(id));
+    if (notice === null) return;
+    if (notice.event === 'waiting' && !hasWaited) {
+      if (!waitTimers.has(id)) waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? waitingMs, id));
+      return;
+    }
+    sentNotifications.record(id, notice.event);
+    const delivery = sendQueue.then(() => send(notice, body.submitter === service.self));
+    spawn('sending a notification', () => delivery);
+    sendQueue = delivery.catch(() => {});
+  };
+  const onWaitElapsed = (id: TaskId): void => {
+    waitTimers.delete(id);
+    spawn('sending a notification', () => checkTask(id, true));
+  };
+
+  const unsubscribe = service.subscribe((event) => {
+    if (event.type === 'task') checkTask(event.task);
+  });
+  for (const { task } of service.view().tasks()) checkTask(task.id);
+  return () => {
+    unsubscribe();
+    for (const timer of waitTimers.values()) clearTimeout(timer);
+    shutdown.abort();
+  };
+}

@@ -1,0 +1,42 @@
+import { z } from 'zod';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
+import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { type NoticeEvent, NoticeEvents } from './notice.ts';
+
+const fileSchema = z.object({ since: z.number(), told: z.record(z.string(), z.enum(NoticeEvents)) });
+
+/**
+ * Tasks that ended longer ago than this trigger no notification, so a PC that was off for days does not send a backlog.
+ */
+const maxAgeMs = 24 * 3_600_000;
+/** More than the number of tasks that a mesh ends within `maxAgeMs`. */
+const maxEntries = 2_000;
+
+/**
+ * Opens the persistent record of the last notification per task, which prevents duplicates after a restart. A missing
+ * or corrupt file counts as this PC's first start: tasks that ended earlier trigger no notification.
+ */
+export async function openSentNotifications(path: string, nowMs: number) {
+  const saved = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '');
+  const { since, told: savedEvents } = saved ?? { since: nowMs, told: {} };
+  /** The last event sent for each task, newest last. */
+  const lastEventByTask = new Map<string, NoticeEvent>(Object.entries(savedEvents));
+  /** @throws HomeError `not-writable`. */
+  const save = (): Promise<void> =>
+    writeAtomically(
+      path,
+      JSON.stringify({ since, told: Object.fromEntries(lastEventByTask) } satisfies z.infer<typeof fileSchema>),
+    );
+  // Ignore a failure: the first notification saves again and logs the error.
+  if (saved === null) await save().catch(() => {});
+  return {
+    save,
+    lastSent: (task: TaskId): NoticeEvent | null => lastEventByTask.get(task) ?? null,
+    /** Whether the task may still trigger a notification. `endedAt` is null if the task has not ended. */
+    isNotifiable: (task: TaskId, endedAt: WallMs | null, atMs: number): boolean =>
+      endedAt === null || lastEventByTask.has(task) || endedAt >= Math.max(since, atMs - maxAgeMs),
+    record: (task: TaskId, event: NoticeEvent): void => void setBounded(lastEventByTask, task, event, maxEntries),
+  };
+}

@@ -1,0 +1,82 @@
+import { CliError, ExitCodes, messageOf } from '../base/exit.ts';
+import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
+import { statusJson } from '../peer/control/json.ts';
+import type { Log } from '../peer/driver.ts';
+import type { PeerService } from '../peer/service.ts';
+import { remainingTasksText } from '../view/task-text.ts';
+
+/** The handover can take 8 s. After this timeout, the process exits even if something hangs. */
+const shutdownTimeoutMs = 9_500;
+
+interface ShutdownControls {
+  /**
+   * Begins the shutdown. The peer restarts only if every call asks for a restart. Repeated calls have no other effect.
+   */
+  readonly stop: (restart?: boolean) => void;
+  /** Shuts down after a fatal error. `stopped` then rejects with the error, unless the user has stopped the peer. */
+  readonly fail: (error: unknown) => void;
+}
+
+/**
+ * Creates the functions that hand over running work and stop the peer. `stopped` resolves to whether the peer should
+ * restart.
+ */
+export function createShutdown(
+  service: PeerService,
+  stopped: PromiseWithResolvers<boolean>,
+  log: Log,
+): ShutdownControls {
+  let [isStopping, shouldRestart] = [false, true];
+  const errors: unknown[] = [];
+  const settle = (): void =>
+    shouldRestart && errors.length > 0 ? stopped.reject(errors[0]) : stopped.resolve(shouldRestart);
+  const stop = (restart = false): void => {
+    shouldRestart &&= restart;
+    if (isStopping) return;
+    isStopping = true;
+    const remainingWorkText = restart ? null : remainingTasksText(statusJson(service));
+    log('info', 'stopping', remainingWorkText === null ? {} : { reason: remainingWorkText });
+    const timeoutMessage = 'some work could not be handed over in time; other peers will notice and continue it';
+    setTimeout(() => {
+      if (!shouldRestart) return stopped.reject(new CliError(ExitCodes.failed, timeoutMessage));
+      log('warn', 'stopping', { reason: timeoutMessage });
+      settle();
+    }, shutdownTimeoutMs).unref();
+    service.stop().then(settle, (error: unknown) => {
+      stopped.reject(shouldRestart ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
+    });
+  };
+  const fail = (error: unknown): void => {
+    log('error', 'fatal', { reason: (error instanceof Error && error.stack) || messageOf(error) });
+    errors.push(error);
+    stop(true);
+  };
+  return { stop, fail };
+}
+
+/**
+ * Installs signal handlers, and returns a function that removes them. The first signal hands over running work, and the
+ * second exits immediately. SIGHUP never counts as the second, because a closing terminal may send it several times.
+ * Without a terminal, as with `nohup`, SIGHUP is ignored.
+ */
+export function handleSignals(
+  context: ProcessContext,
+  stop: () => void,
+  forceExit: (error: CliError) => void,
+): () => void {
+  const hasTerminal = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
+  const onHangUp = (): void => (hasTerminal ? stop() : undefined);
+  let signalCount = 0;
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // Ignore a duplicate: at system shutdown, SIGTERM arrives both directly and forwarded by the watchdog.
+    if (signalCount > 0 && signal === 'SIGTERM' && watchdogOf(context.env) !== null) return;
+    signalCount += 1;
+    if (signalCount > 1) return forceExit(new CliError(ExitCodes.failed, 'stopped without handing over'));
+    if (context.isTerminal) context.err('saving running work; press Ctrl-C again to stop at once');
+    stop();
+  };
+  process.on('SIGTERM', onSignal).on('SIGINT', onSignal).on('SIGHUP', onHangUp);
+  return () => {
+    process.off('SIGTERM', onSignal).off('SIGINT', onSignal).off('SIGHUP', onHangUp);
+  };
+}

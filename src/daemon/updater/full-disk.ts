@@ -1,0 +1,42 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { unwrapSuppressedError } from '../../base/files/dispose-stack.ts';
+import type { ProcessContext } from '../../base/process-context.ts';
+import { freeBytesOf } from '../../git/disk-space.ts';
+import { probeWriteError } from '../../peer/home/files.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { StoreError } from '../../peer/store/store.ts';
+
+/** With less free space, the peer would soon fail again. */
+const minFreeBytes = 64 * 2 ** 20;
+
+/** Errors for exhausted space, inodes, quota or file descriptors. These may clear up without intervention. */
+const transientErrorCodes = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
+
+interface DiskProbe {
+  readonly hasFreeSpace: (folder: string) => Promise<boolean>;
+  readonly intervalMs: number;
+}
+
+const defaultDiskProbe: DiskProbe = {
+  hasFreeSpace: async (folder) =>
+    (await freeBytesOf(folder)) >= minFreeBytes && (await probeWriteError(folder)) === null,
+  intervalMs: 1_000,
+};
+
+/**
+ * If `thrown` means that the disk is full, waits until there is space again, so the peer can restart. Rethrows any
+ * other error. A peer that cannot write has to stop, because it could break the promises it made as an elector.
+ */
+export async function waitForDiskSpace(
+  thrown: unknown,
+  { env, err }: Pick<ProcessContext, 'env' | 'err'>,
+  { hasFreeSpace, intervalMs }: DiskProbe = defaultDiskProbe,
+): Promise<void> {
+  const error = unwrapSuppressedError(thrown);
+  const { folder } = locateHome(env);
+  if (!(error instanceof StoreError) || error.code !== 'unwritable') throw error;
+  if (!transientErrorCodes.includes(error.refusal ?? '') && (await hasFreeSpace(folder))) throw error;
+  err(`peer: ${error.message}. The peer starts again once it can write.`);
+  do await delay(intervalMs);
+  while (!(await hasFreeSpace(folder)));
+}

@@ -1,0 +1,111 @@
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import { copyFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { findNodeExecutable } from '../../base/node-executable.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { run } from '../../base/run.ts';
+import { syncFolder } from '../../peer/home/files.ts';
+import type { Home } from '../../peer/home/home.ts';
+import { cliPathOf, type ProgramChoice } from './choice.ts';
+
+/** Maximum size of a package tarball. The real package is about 4 MB. */
+export const maxPackageBytes = 64 * 1024 ** 2;
+/** Timeout for each step, sized for a slow PC. */
+const stepTimeoutMs = 60_000;
+
+/** A runnable version of issue-mesh. */
+export interface Program {
+  /** The SHA-256 of its package. */
+  readonly hash: string;
+  readonly version: string;
+}
+
+const packageJsonSchema = z.object({
+  name: z.literal('issue-mesh'),
+  version: z.string().max(50),
+  bundleDependencies: z.unknown().optional(),
+});
+
+export const tarballPathOf = ({ programs }: Pick<Home, 'programs'>, hash: string): string =>
+  join(programs, hash, 'package.tgz');
+
+/**
+ * Returns a package's version and hash without running any of its code.
+ * @throws CliError
+ */
+export async function inspectPackage(tarball: string): Promise<Program> {
+  if ((await stat(tarball)).size > maxPackageBytes)
+    throw usageError(`${tarball} has more than ${maxPackageBytes / 1024 ** 2} MiB`);
+  const { stdout } = await run('tar', ['-xzOf', tarball, 'package/package.json'], { timeoutMs: stepTimeoutMs });
+  const packageJson = packageJsonSchema.safeParse(parseJson(stdout)).data;
+  if (packageJson === undefined)
+    throw usageError('this is not a package of issue-mesh: `npm pack` in its checkout makes one');
+  // Only the first release did not bundle its dependencies.
+  if (packageJson.bundleDependencies === undefined)
+    throw usageError('this version has no `peer update`, so there would be no way back: install it with npm instead');
+  return { hash: await hashFile(tarball), version: packageJson.version };
+}
+
+/**
+ * Unpacks a package next to the other versions, and checks that it starts with this Node. Deletes versions that the
+ * choice no longer refers to.
+ * @throws CliError
+ */
+export async function addProgram(
+  home: Home,
+  tarball: string,
+  { current, trial, probation }: ProgramChoice,
+): Promise<Program> {
+  const program = await inspectPackage(tarball);
+  const hashesInUse = [program.hash, current, trial?.program, probation?.previous];
+  await mkdir(home.programs, { recursive: true, mode: 0o700 });
+  for (const name of await readdir(home.programs))
+    if (/^[0-9a-f]{64}/.test(name) && !hashesInUse.includes(name)) await rm(join(home.programs, name), rmOptions);
+  if (!existsSync(join(home.programs, program.hash))) await unpack(home, tarball, program);
+  return program;
+}
+
+const rmOptions = { recursive: true, force: true } as const;
+
+export async function hashFile(file: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(file)) hash.update(chunk as Buffer);
+  return hash.digest('hex');
+}
+
+async function unpack(home: Home, tarball: string, { hash, version }: Program): Promise<void> {
+  const name = `${hash}.new`;
+  const folder = join(home.programs, name);
+  try {
+    await mkdir(folder, { mode: 0o700 });
+    await copyFile(tarball, tarballPathOf(home, name));
+    await runOrThrow(['tar', '-xzf', 'package.tgz'], folder, `${tarball} is not an npm package`);
+    const reportedVersion = await runOrThrow(
+      [findNodeExecutable(), cliPathOf(home, name), '--version'],
+      folder,
+      `version ${version} does not start`,
+    );
+    if (reportedVersion !== version)
+      throw usageError(`the package says that it is version ${version}, and its program ${reportedVersion}`);
+    // Flush to disk before the rename, so a partially written version never replaces a working one.
+    await run('sync', [], { timeoutMs: stepTimeoutMs });
+    await rename(folder, join(home.programs, hash));
+    await syncFolder(home.programs);
+  } finally {
+    await rm(folder, rmOptions);
+  }
+}
+
+/**
+ * Runs a command and returns its stdout.
+ * @throws CliError with the last line of stderr.
+ */
+async function runOrThrow(command: readonly string[], cwd: string, errorPrefix: string): Promise<string> {
+  const [file = '', ...args] = command;
+  const { failed, stdout, stderr, reason } = await run(file, args, { cwd, timeoutMs: stepTimeoutMs });
+  if (!failed) return stdout;
+  throw new CliError(ExitCodes.failed, `${errorPrefix}: ${stderr.trim().split('\n').at(-1) || reason}`);
+}

@@ -1,0 +1,340 @@
+import { createReadStream, existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { z } from 'zod';
+import { messageOf } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { every, spawn } from '../../base/supervisor.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { Home } from '../../peer/home/home.ts';
+import type { Identity } from '../../peer/home/identity.ts';
+import { type FileHandler, type Network, RefusedError } from '../../peer/network/network.ts';
+import type { PeerService } from '../../peer/service.ts';
+import type { Verify } from '../../protocol/record.ts';
+import type { PeerId } from '../../protocol/values/ids.ts';
+import { buildIdOf, cliPathOf, type ProgramChoice, readChoice, writeChoice } from './choice.ts';
+import { cliPath } from './cli-path.ts';
+import { addProgram, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
+import {
+  hasValidSignature,
+  isOutdated,
+  readManifest,
+  type StoredManifest,
+  saveManifest,
+  signManifest,
+  type UpdateManifest,
+  updateManifestSchema,
+} from './update-manifest.ts';
+
+const defaultTiming = {
+  /** How often a waiting PC requests its turn. */
+  everyMs: 2_000,
+  /** How long the first PC must run the new version before the others follow. */
+  soakMs: 30_000,
+};
+const maxMessageBytes = 10_000;
+
+const resourceNames = {
+  order: 'program/order',
+  state: 'program/state',
+  turn: 'program/turn',
+  leaving: 'program/leaving',
+};
+
+export const ProgramStates = ['updated', 'waiting', 'updating', 'failed'] as const;
+const stateSchema = z.object({ hash: z.string(), state: z.enum(ProgramStates) });
+export type ProgramState = (typeof ProgramStates)[number];
+
+export interface RolloutDeps {
+  readonly home: Home;
+  readonly identity: Identity & { readonly verify: Verify };
+  readonly network: Pick<Network, 'put' | 'get'>;
+  readonly log: Log;
+  readonly timing?: typeof defaultTiming;
+}
+
+/**
+ * Rolls out a version that the user confirmed on one PC to every PC of the mesh, one PC at a time.
+ *
+ * Each peer forwards the update manifest to every peer that connects, so offline PCs catch up when they return. A peer
+ * updates only if every connected peer grants it the turn. A peer refuses while it is requesting a turn itself, or
+ * while it knows of a PC that began its update and has not reported success. Peers that accept no updates do not vote.
+ */
+export class Rollout implements FileHandler {
+  readonly #deps: Required<RolloutDeps>;
+  readonly #startedAt = performance.now();
+  /**
+   * Holds back incoming requests until `start`. Other peers send the manifest only once, possibly before this PC has
+   * read its own files.
+   */
+  readonly #started = Promise.withResolvers<void>();
+  #service: PeerService | null = null;
+  #storedManifest: StoredManifest | null = null;
+  #isRequestingTurn = false;
+  #currentStep: Promise<void> | null = null;
+  #restart = (): void => {};
+  #stopLoop = (): void => {};
+
+  constructor(deps: RolloutDeps) {
+    this.#deps = { timing: defaultTiming, ...deps };
+  }
+
+  /**
+   * Starts taking part in rollouts. `restart` hands over this PC's work and restarts its peer. Returns a function that
+   * stops taking part.
+   */
+  start(service: PeerService, restart: () => void): () => void {
+    this.#service = service;
+    this.#storedManifest = readManifest(this.#deps.home);
+    this.#started.resolve();
+    this.#restart = restart;
+    const unsubscribe = service.subscribe((event) => event.type === 'peer-up' && this.#advance([event.peer]));
+    this.#advance(this.#neighbours());
+    return () => {
+      unsubscribe();
+      this.#stopLoop();
+    };
+  }
+
+  /** Issues a manifest that tells all PCs to run this version. Its package must already be on this PC. */
+  async issueManifest(hash: string, version: string): Promise<void> {
+    const { peer: by, sign } = this.#deps.identity;
+    // Always supersede the previous manifest, even if its issuer's clock is ahead.
+    const at = Math.max(Date.now(), (this.#manifest?.at ?? 0) + 1);
+    this.#accept(signManifest({ hash, version, at, by }, sign));
+    this.#advance([]);
+    // Wait for delivery: a PC without the manifest would appear to accept no updates.
+    await this.#sendManifest(this.#neighbours());
+  }
+
+  /**
+   * Returns the state of each PC that is connected or is restarting for the update. Null means that the PC accepts no
+   * updates.
+   */
+  async progress(): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
+    const states = await this.#pollStates();
+    const restarting = this.#unfinishedPeers().map((peer) => [peer, 'updating'] as const);
+    return new Map([[this.#deps.identity.peer, this.#state()], ...restarting, ...states]);
+  }
+
+  /** Returns the version that runs on this PC if `peer` issued its manifest, otherwise null. */
+  versionIssuedBy(peer: PeerId): string | null {
+    return this.#storedManifest?.by === peer && this.#readChoice().current === this.#storedManifest.hash
+      ? this.#storedManifest.version
+      : null;
+  }
+
+  async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#started.promise;
+    const payload = await text(limitBytes(chunks, maxMessageBytes));
+    if (name === resourceNames.order) {
+      if (this.#accept(updateManifestSchema.parse(parseJson(payload)))) this.#advance(this.#neighbours());
+    } else if (payload !== this.#manifest?.hash) throw new Error('another program is wanted here');
+    else if (name === resourceNames.leaving) this.#recordPeerState(from, 'updating');
+    else if (name !== resourceNames.turn) throw new Error('not wanted here');
+    else {
+      await this.#pollStates(this.#unfinishedPeers());
+      const isBusy = this.#isRequestingTurn || ['updating', 'failed'].includes(this.#state());
+      if (isBusy || this.#unfinishedPeers().some((peer) => peer !== from)) throw new Error('not now');
+    }
+  }
+
+  async onGet(_from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null> {
+    await this.#started.promise;
+    const manifest = this.#manifest;
+    if (manifest === null) return null;
+    if (name === resourceNames.state) return toStream(JSON.stringify({ hash: manifest.hash, state: this.#state() }));
+    const file = tarballPathOf(this.#deps.home, manifest.hash);
+    return name === `program/${manifest.hash}` && existsSync(file) ? createReadStream(file) : null;
+  }
+
+  /** The current manifest. A manifest from a removed PC is void. */
+  get #manifest(): StoredManifest | null {
+    return this.#storedManifest !== null && this.#isMember(this.#storedManifest.by) ? this.#storedManifest : null;
+  }
+
+  /**
+   * Stores the manifest if it is the newest, and returns whether it was stored. Rejects a manifest dated in the future,
+   * which could never be superseded.
+   */
+  #accept(manifest: UpdateManifest): boolean {
+    const { home, identity, log } = this.#deps;
+    if (this.#manifest !== null && this.#manifest.at >= manifest.at) return false;
+    if (!this.#isMember(manifest.by) || !hasValidSignature(manifest, identity.verify))
+      throw new Error('no member has signed this');
+    if (manifest.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
+    const choice = this.#readChoice();
+    if (choice.failed !== null) writeChoice(home, { ...choice, failed: null });
+    const isSettled = manifest.by !== identity.peer && isOutdated(manifest, home, choice.current);
+    this.#saveManifest({ ...manifest, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
+    const reason = isSettled ? 'this PC ignores an earlier order for version' : 'all PCs are to run version';
+    log('info', 'update', { reason: `${reason} ${manifest.version}` });
+    return true;
+  }
+
+  /**
+   * Forwards the manifest to `peers`, and restarts the update loop without backoff. Called when there is a new manifest
+   * or a new source for the package.
+   */
+  #advance(peers: readonly PeerId[]): void {
+    spawn('passing on an update', () => this.#sendManifest(peers));
+    this.#stopLoop();
+    this.#stopLoop = every('updating this PC', this.#deps.timing.everyMs, () => {
+      this.#currentStep ??= this.#step().finally(() => {
+        this.#currentStep = null;
+      });
+      return this.#currentStep;
+    });
+  }
+
+  async #step(): Promise<void> {
+    const { home, log, timing } = this.#deps;
+    const manifest = this.#manifest;
+    if (manifest === null || manifest.isSettled) return this.#stopLoop();
+    const state = this.#state();
+    if (state === 'updating') return;
+    if (state !== 'waiting') return this.#saveManifest({ ...manifest, isSettled: true });
+    if (!existsSync(tarballPathOf(home, manifest.hash))) return this.#fetchPackage(manifest);
+    // Add jitter: if two PCs request a turn at the same time, neither gets it.
+    await delay(Math.random() * timing.everyMs, null, { ref: false });
+    this.#isRequestingTurn = true;
+    try {
+      const states = await this.#pollStates();
+      const voters = [...states].flatMap(([peer, peerState]) => (peerState === null ? [] : [peer]));
+      if (this.#unfinishedPeers().length > 0 || !(await this.#putToAll(voters, resourceNames.turn, manifest.hash)))
+        return;
+      await this.#putToAll(voters, resourceNames.leaving, manifest.hash);
+      const latest = this.#manifest;
+      if (latest?.at !== manifest.at) return;
+      this.#saveManifest({ ...latest, isFirst: voters.length > 0 && ![...states.values()].includes('updated') });
+      writeChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
+    } finally {
+      this.#isRequestingTurn = false;
+    }
+    log('info', 'update', { reason: `this PC changes to version ${manifest.version}` });
+    this.#restart();
+  }
+
+  #state(): ProgramState {
+    const manifest = this.#manifest;
+    if (manifest === null) return 'updated';
+    const { installed, current, trial, failed } = this.#readChoice();
+    if (failed === manifest.hash) return 'failed';
+    if (trial?.program === manifest.hash) return 'updating';
+    if (manifest.isSettled || installed !== manifest.installed) return 'updated';
+    const isSoaking = manifest.isFirst && performance.now() - this.#startedAt < this.#deps.timing.soakMs;
+    if (current === manifest.hash) return isSoaking ? 'updating' : 'updated';
+    // The installed version may already be the requested build.
+    const cli = cliPathOf(this.#deps.home, manifest.hash);
+    return current === null && existsSync(cli) && buildIdOf(cli) === installed ? 'updated' : 'waiting';
+  }
+
+  /**
+   * Downloads the package from the first neighbour that has it. Marks the update as failed if the package does not run
+   * on this PC.
+   */
+  async #fetchPackage({ hash, version }: UpdateManifest): Promise<void> {
+    const { home, network, log } = this.#deps;
+    const file = join(home.programs, 'incoming.tgz');
+    const tryDownload = async (peer: PeerId): Promise<boolean> => {
+      await writeFile(file, limitBytes(network.get(peer, `program/${hash}`), maxPackageBytes));
+      return (await hashFile(file)) === hash;
+    };
+    let reason = 'no connected PC has the package';
+    try {
+      for (const peer of this.#neighbours()) {
+        const onError = (error: unknown): void => {
+          if (!(error instanceof RefusedError)) reason = `the package did not arrive: ${messageOf(error)}`;
+        };
+        if (!(await tryDownload(peer).catch(onError)) || this.#manifest?.hash !== hash) continue;
+        return await addProgram(home, file, this.#readChoice()).then(
+          () => {},
+          (error: unknown) => {
+            log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
+            writeChoice(home, { ...this.#readChoice(), failed: hash });
+          },
+        );
+      }
+      throw new Error(reason);
+    } finally {
+      await rm(file, { force: true });
+    }
+  }
+
+  /**
+   * Asks peers for their update state. Only an explicit refusal means that a peer accepts no updates. After any other
+   * error, the peer keeps its vote.
+   */
+  async #pollStates(peers = this.#neighbours()): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
+    const stateOf = async (peer: PeerId): Promise<ProgramState | null> => {
+      try {
+        const payload = await text(limitBytes(this.#deps.network.get(peer, resourceNames.state), maxMessageBytes));
+        const { hash, state } = stateSchema.parse(parseJson(payload));
+        return hash === this.#manifest?.hash ? this.#recordPeerState(peer, state) : 'waiting';
+      } catch (error) {
+        if (this.#unfinishedPeers().includes(peer)) return 'updating';
+        return error instanceof RefusedError ? null : 'waiting';
+      }
+    };
+    return new Map(await Promise.all(peers.map(async (peer) => [peer, await stateOf(peer)] as const)));
+  }
+
+  #recordPeerState(peer: PeerId, state: ProgramState): ProgramState {
+    const manifest = this.#manifest;
+    if (manifest === null || state === 'waiting' || manifest.unfinished.includes(peer) === (state !== 'updated'))
+      return state;
+    const otherPeers = manifest.unfinished.filter((unfinishedPeer) => unfinishedPeer !== peer);
+    this.#saveManifest({ ...manifest, unfinished: state === 'updated' ? otherPeers : [...otherPeers, peer] });
+    return state;
+  }
+
+  /** Sends `payload` to each peer, and returns whether all accepted it. */
+  async #putToAll(peers: readonly PeerId[], name: string, payload: string): Promise<boolean> {
+    const results = await Promise.allSettled(
+      peers.map((peer) => this.#deps.network.put(peer, name, toStream(payload))),
+    );
+    return results.every(({ status }) => status === 'fulfilled');
+  }
+
+  async #sendManifest(peers: readonly PeerId[]): Promise<void> {
+    if (this.#manifest !== null)
+      await this.#putToAll(peers, resourceNames.order, JSON.stringify(updateManifestSchema.parse(this.#manifest)));
+  }
+
+  #saveManifest(manifest: StoredManifest): void {
+    saveManifest(this.#deps.home, manifest);
+    this.#storedManifest = manifest;
+  }
+
+  #unfinishedPeers(): readonly PeerId[] {
+    return this.#manifest?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
+  }
+
+  #readChoice(): ProgramChoice {
+    return readChoice(this.#deps.home, buildIdOf(cliPath));
+  }
+
+  #isMember(peer: PeerId): boolean {
+    const members = this.#service?.view().members() ?? [];
+    return members.some((member) => member.peer === peer && member.isMember);
+  }
+
+  #neighbours(): readonly PeerId[] {
+    const peers = this.#service?.view().peers() ?? [];
+    return peers.filter(({ self, connected }) => !self && connected).map(({ advert }) => advert.peer);
+  }
+}
+
+const toStream = (payload: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(payload)]);
+
+async function* limitBytes(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new Error('too large');
+    yield chunk;
+  }
+}

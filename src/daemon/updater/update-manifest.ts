@@ -1,0 +1,76 @@
+import { statSync } from 'node:fs';
+import { findPackageJSON } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
+import type { Home } from '../../peer/home/home.ts';
+import type { Sign, Verify } from '../../protocol/record.ts';
+import { encodeCbor } from '../../protocol/values/cbor.ts';
+import { peerIdSchema } from '../../protocol/values/ids.ts';
+import { cliPathOf, ifUnpacked, readJson, writeJson } from './choice.ts';
+import { cliPath } from './cli-path.ts';
+
+/**
+ * A signed request that all PCs of the mesh run one version. Peers forward it to each other, and the newest manifest
+ * wins.
+ */
+export const updateManifestSchema = z.object({
+  /** The SHA-256 of the package that the user confirmed. */
+  hash: z.string().regex(/^[0-9a-f]{64}$/),
+  version: z.string().max(50),
+  /** Epoch milliseconds, by the clock of the issuing PC. */
+  at: z.int().positive(),
+  by: peerIdSchema,
+  /** Base64 signature of the issuing peer (`by`). */
+  signature: z.string().max(100),
+});
+export type UpdateManifest = z.infer<typeof updateManifestSchema>;
+type UnsignedManifest = Omit<UpdateManifest, 'signature'>;
+
+/** The `update` prefix separates these signatures from everything else that peers sign. */
+const signedBytes = ({ hash, version, at, by }: UnsignedManifest): Uint8Array =>
+  encodeCbor(['update', hash, version, at, by]);
+
+export const signManifest = (manifest: UnsignedManifest, sign: Sign): UpdateManifest => ({
+  ...manifest,
+  signature: Buffer.from(sign(signedBytes(manifest))).toString('base64'),
+});
+
+export const hasValidSignature = (manifest: UpdateManifest, verify: Verify): boolean =>
+  verify(manifest.by, signedBytes(manifest), Buffer.from(manifest.signature, 'base64'));
+
+const storedManifestSchema = updateManifestSchema.extend({
+  /** True once this PC has applied or ignored the manifest. Later local version changes are not overridden. */
+  isSettled: z.boolean(),
+  /** Build id of the installed version when the manifest arrived. */
+  installed: z.string(),
+  /** PCs that began the update and have not reported success. They block the rollout, even while they are offline. */
+  unfinished: z.array(peerIdSchema).default([]),
+  /** Whether this PC was the first to update. */
+  isFirst: z.boolean().default(false),
+});
+export type StoredManifest = z.infer<typeof storedManifestSchema>;
+
+const manifestFile = ({ programs }: Home): string => join(programs, 'order.json');
+
+export const readManifest = (home: Home): StoredManifest | null =>
+  storedManifestSchema.safeParse(readJson(manifestFile(home))).data ?? null;
+
+export const saveManifest = (home: Home, manifest: StoredManifest): void => writeJson(manifestFile(home), manifest);
+
+/**
+ * Whether the manifest is stale for this PC: its version is not higher, and it predates this PC's joining the mesh or
+ * getting its current version. Uses `ctime` as the install time, because npm gives all files the same mtime.
+ */
+export function isOutdated({ at, version }: UpdateManifest, home: Home, current: string | null): boolean {
+  const program = ifUnpacked(home, current);
+  const packageJson = findPackageJSON(pathToFileURL(program === null ? cliPath : cliPathOf(home, program))) ?? '';
+  const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const [targetVersion = '', localVersion = ''] = [version, Object(readJson(packageJson)).version].map(
+    (rawVersion) => `${rawVersion}`.split(/[-+]/)[0],
+  );
+  return (
+    at < Math.max(statSync(packageJson).ctimeMs, joinedAt) &&
+    targetVersion.localeCompare(localVersion, 'en', { numeric: true }) <= 0
+  );
+}

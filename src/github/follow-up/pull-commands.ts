@@ -1,0 +1,64 @@
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { RepositoryName } from '../api/github.ts';
+import type { EventContext } from '../watch/handle-events.ts';
+import type { TriggerHistory } from '../watch/history.ts';
+import { maxEventAgeMs } from '../watch/triggers.ts';
+import type { PullClient } from './client.ts';
+import type { PullMesh, TrackedPull } from './pull-mesh.ts';
+
+interface PullCommandsDeps {
+  readonly client: Pick<PullClient, 'findCommandObstacle'>;
+  readonly mesh: Pick<PullMesh, 'ownPulls'>;
+  readonly history: TriggerHistory;
+  readonly now: () => WallMs;
+}
+
+/**
+ * Handles user commands on pull requests, which have the same syntax as on issues. A command on one of the mesh's pull
+ * requests also applies to its issue. A start command on someone else's pull request makes the mesh adopt and follow
+ * it.
+ */
+export class PullCommands {
+  readonly #deps: PullCommandsDeps;
+  readonly #adopted = new Set<number>();
+
+  constructor(deps: PullCommandsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Adapts the event context for events on pull requests. The context starts no tasks: only the follower does that. */
+  eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
+    const { client, mesh, history } = this.#deps;
+    const issueByPull = new Map(
+      mesh.ownPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]),
+    );
+    const issueNumberOf = (pull: number): number => issueByPull.get(pull) ?? pull;
+    return {
+      ...context,
+      history: {
+        add: (trigger) => {
+          if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adopted.add(trigger.issue);
+          history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
+        },
+        stoppedAt: (pull, until) => history.stoppedAt(issueNumberOf(pull), until),
+      },
+      // Report a finished round, so that every command is accepted regardless of earlier ones.
+      rounds: (pull) => [{ askedAt: wallMs(0), endedAt: wallMs(0), pull }],
+      isBlocked: async () => false,
+      isFull: () => false,
+      start: ({ issue, at }) => client.findCommandObstacle(repository, issue, at),
+      stop: async () => {},
+    };
+  }
+
+  /** Returns other users' pull requests that the mesh has adopted, including those that a user has since stopped. */
+  adopted(repository: RepositoryName): readonly TrackedPull[] {
+    const { mesh, history, now } = this.#deps;
+    const meshPullNumbers = new Set(mesh.ownPulls(repository).map(({ number }) => number));
+    return [...this.#adopted].flatMap((number) => {
+      const askedAt = history.startedAt(number);
+      if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];
+      return { number, task: null, issue: null, askedAt };
+    });
+  }
+}

@@ -1,0 +1,165 @@
+import { isTransient } from '../../base/retry.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import type { Watch } from '../../protocol/watch.ts';
+import { ForgeError } from '../api/errors.ts';
+import type { Permission } from '../api/writers.ts';
+import { findRefusalReason } from '../authorization.ts';
+import { replyToUnactionable } from './answer.ts';
+import type { IssueEvent } from './events.ts';
+import type { TriggerHistory } from './history.ts';
+import {
+  clarifyIfAnswer,
+  type IssueRound,
+  isDuringWork,
+  isUnhandled,
+  latestPerIssue,
+  pullStoppedAt,
+  relevantSince,
+  type TriggerEvent,
+  toTrigger,
+} from './triggers.ts';
+
+/** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
+export interface EventContext {
+  readonly watch: Watch;
+  readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
+  now(): WallMs;
+  isSpecialty(name: string): boolean;
+  /** Returns all tasks of the issue. */
+  rounds(issue: number): readonly IssueRound[];
+  permission(login: string): Promise<Permission>;
+  /** Whether other issues must be closed first. If so, also posts a comment about that on the issue. */
+  isBlocked(issue: number): Promise<boolean>;
+  /** Whether the limit of open tasks has been reached. */
+  isFull(): boolean;
+  /** Defers the issue's events to the next poll. */
+  postpone(issue: number): void;
+  /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
+  start(trigger: TriggerEvent): Promise<string | null>;
+  /** Returns the follow-up tasks of a pull request, whose agents receive its comments. If absent, `rounds` is used. */
+  readonly followUps?: (pull: number) => readonly IssueRound[];
+  /** Sends the comment as a note to the running agent. If no agent is running, the comment starts other work later. */
+  sendNote(trigger: TriggerEvent): Promise<void>;
+  /** Cancels the issue's open task. */
+  stop(trigger: TriggerEvent): Promise<void>;
+  /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
+  isSolved(issue: number): Promise<boolean>;
+  /** Whether the pull request was open at this time. */
+  wasOpen(pull: number, at: WallMs): Promise<boolean>;
+  /** Replies to the trigger's comment at most once. */
+  answer(trigger: TriggerEvent, text: string): Promise<void>;
+  /** Adds a reaction on GitHub that shows whether the trigger was accepted. Never throws. */
+  react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
+  /** Notifies the owner of the mesh. `refusal` is null if the trigger was accepted. */
+  notify(trigger: TriggerEvent, refusal: string | null): void;
+}
+
+/**
+ * Starts and stops work as the events request. Idempotent. Returns false on a transient GitHub error, in which case the
+ * caller must retry all events.
+ */
+export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
+  const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
+  const replyFor = (trigger: TriggerEvent): string | null =>
+    replyToUnactionable(trigger, context.rounds(trigger.issue), context.now());
+  const needsAction = (trigger: TriggerEvent): boolean =>
+    isUnhandled(trigger, context.rounds(trigger.issue)) || replyFor(trigger) !== null;
+  const triggers = events
+    .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
+    .map((trigger) => clarifyIfAnswer(trigger, context.rounds(trigger.issue)));
+  const issues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
+  const authorized: TriggerEvent[] = [];
+  // Include triggers that were already handled. For example, re-adding a label cancels its removal.
+  const relevant = triggers.filter(({ issue }) => issues.has(issue));
+  const allChecked = await tryEach(relevant, async (trigger) => {
+    const { by, event, issue } = trigger;
+    if (event === 'closed') {
+      // Anyone who may close an issue may also stop its work. Skip issues closed by the mesh's own merge: they may have
+      // other tasks.
+      if (!(await context.isSolved(issue))) authorized.push(trigger);
+      return;
+    }
+    const refusal = findRefusalReason(by, by === null || by.isBot ? null : await context.permission(by.login), watch);
+    if (refusal === null) authorized.push(trigger);
+    else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
+  });
+  // The latest authorized trigger wins. Give up for now, because it may be one whose permission check failed.
+  if (!allChecked) return false;
+  const unambiguous = authorized.filter(({ isVague }) => !isVague);
+  for (const trigger of unambiguous) context.history.add(trigger);
+  const allApplied = await tryEach(latestPerIssue(unambiguous), (trigger) => applyTrigger(context, trigger));
+  const allAnswered = await tryEach(latestPerIssue(authorized), async (trigger) => {
+    const reply = replyFor(trigger);
+    if (reply !== null) await context.answer(trigger, reply);
+  });
+  const recipientsOf = context.followUps ?? context.rounds;
+  const noteTriggers = triggers.filter((trigger) => isDuringWork(trigger, recipientsOf(trigger.issue)));
+  const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
+    const { by } = trigger;
+    const permission = by === null || by.isBot ? null : await context.permission(by.login);
+    if (findRefusalReason(by, permission, watch) !== null) return;
+    await context.sendNote(trigger);
+    await context.react(trigger, true);
+  });
+  return allApplied && allAnswered && allNotesSent;
+}
+
+async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {
+  // Another event may have started a task in the meantime.
+  if (!isUnhandled(trigger, context.rounds(trigger.issue))) return;
+  const mustWait = (): boolean => trigger.type === 'start' && context.isFull();
+  if (mustWait()) return context.postpone(trigger.issue);
+  const refusal = await startOrStop(context, trigger);
+  // Another task may have taken the last free slot in the meantime.
+  if (refusal !== null && mustWait()) return context.postpone(trigger.issue);
+  if (refusal !== null) return refuse(context, trigger, refusal);
+  context.notify(trigger, null);
+  if (trigger.event !== 'closed') await context.react(trigger, true);
+}
+
+/** Starts or stops the work. Returns null on success, or the reason for the refusal. */
+async function startOrStop(context: EventContext, trigger: TriggerEvent): Promise<string | null> {
+  if (trigger.type === 'stop') {
+    await context.stop(trigger);
+    return null;
+  }
+  if (await resumesStoppedPull(context, trigger)) return null;
+  // `/peer` on a blocked issue overrides the block.
+  return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
+}
+
+/**
+ * Whether the trigger only resumes stopped work on an open pull request. In that case no new task may start, because it
+ * would open a second pull request.
+ */
+async function resumesStoppedPull(
+  { history, rounds, wasOpen }: EventContext,
+  { issue, at, isPlain }: TriggerEvent,
+): Promise<boolean> {
+  const stoppedAt = history.stoppedAt(issue, at);
+  if (!isPlain || stoppedAt === null) return false;
+  const pull = pullStoppedAt(stoppedAt, rounds(issue));
+  return pull !== null && wasOpen(pull, at);
+}
+
+async function refuse(context: EventContext, trigger: TriggerEvent, refusal: string): Promise<void> {
+  context.notify(trigger, refusal);
+  await context.react(trigger, false);
+}
+
+/**
+ * Calls `handle` for each item in order, and continues after a transient GitHub error. Returns false if such an error
+ * occurred.
+ */
+async function tryEach<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<boolean> {
+  let allSucceeded = true;
+  for (const item of items) {
+    try {
+      await handle(item);
+    } catch (error) {
+      if (!(error instanceof ForgeError) || !isTransient(error)) throw error;
+      allSucceeded = false;
+    }
+  }
+  return allSucceeded;
+}

@@ -1,0 +1,17 @@
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
+import type { Catalogue } from '../tasks/catalogue.ts';
+import type { ElectorateHealer } from './electorate-healer.ts';
+import type { Registers } from './registers.ts';
+
+/**
+ * Dependencies shared by the elector and leader state machines. Each machine may read all of them, and documents what
+ * it modifies.
+ */
+export interface ElectorDeps {
+  readonly config: CoreConfig;
+  readonly catalogue: Catalogue;
+  readonly membership: Membership;
+  readonly registers: Registers;
+  readonly healing: ElectorateHealer;
+}

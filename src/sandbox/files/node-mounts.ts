@@ -1,0 +1,24 @@
+import { realpath } from 'node:fs/promises';
+import { isAbsolute, normalize } from 'node:path';
+import { findNodeExecutable } from '../../base/node-executable.ts';
+import { isSystemPath } from './system-files.ts';
+import { bindMounts, type Mount } from './visible-files.ts';
+
+/**
+ * Returns mounts for the Node executable that runs this peer and for its non-system libraries, at their real paths.
+ * Node from conda or Homebrew ships its own libraries and finds them relative to itself.
+ */
+export async function nodeMounts(libraries: readonly string[] = loadedLibraries()): Promise<readonly Mount[]> {
+  // Skip native addons: they belong to this peer, and an update may have removed their files.
+  const nodeLibraries = libraries.filter((path) => isAbsolute(path) && !path.endsWith('.node')).map(normalize);
+  const files = [await realpath(findNodeExecutable()), ...nodeLibraries].filter((path) => !isSystemPath(path));
+  return (await Promise.all(files.map((path) => bindMounts('read-only', path)))).flat();
+}
+
+/** Lists this process's shared libraries. The paths come from the dynamic linker and may contain `..`. */
+function loadedLibraries(): readonly string[] {
+  // Otherwise the report does a reverse DNS lookup for every open connection. The type declarations lack this option.
+  Object.assign(process.report, { excludeNetwork: true });
+  const { sharedObjects } = process.report.getReport() as { readonly sharedObjects: readonly string[] };
+  return sharedObjects;
+}

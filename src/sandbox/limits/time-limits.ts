@@ -1,0 +1,91 @@
+import { TailBuffer } from '../../base/lines.ts';
+import { spawn } from '../../base/supervisor.ts';
+import { HostFaultError } from '../host-fault-error.ts';
+import type { CommandExit } from '../processes/exit.ts';
+import { type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
+import { AwakeClock } from './awake-clock.ts';
+
+export interface TimeLimits {
+  readonly wallMs: number;
+  /** Maximum time without a line of output. */
+  readonly idleMs: number;
+}
+
+export type LimitedExit =
+  | CommandExit
+  | { readonly type: 'interrupted' }
+  | { readonly type: 'over-time' }
+  | { readonly type: 'silent' };
+
+/** Matches the warning that Node 22 prints at every start because the sandbox sets proxy variables. */
+const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;
+
+/**
+ * Runs a supervised command until it exits, reaches a time limit or is aborted. When this resolves, all its processes
+ * are gone. `isProgress` is called after each line and returns whether the line resets the idle timer. `isActive` is
+ * polled every second for progress that produces no output.
+ * @throws HostFaultError if the OOM killer ended the command because other processes used up the memory.
+ */
+export async function runWithTimeLimits(
+  command: SupervisedCommand,
+  limits: TimeLimits,
+  signal: AbortSignal,
+  onLine: (line: string, stream: OutputStream) => void,
+  isProgress: () => boolean = () => true,
+  isActive: () => boolean = () => false,
+): Promise<LimitedExit> {
+  if (signal.aborted) return { type: 'interrupted' };
+  let forcedExit: LimitedExit | null = null;
+  const clock = new AwakeClock();
+  let lastProgressMs = 0;
+  const supervised = await supervise(command, (line, stream) => {
+    if (stream === 'stderr' && proxyWarningPattern.test(line)) return;
+    onLine(line, stream);
+    if (isProgress()) lastProgressMs = clock.tick();
+  });
+  const kill = (reason: LimitedExit): void => {
+    forcedExit ??= reason;
+    spawn('ending a program', () => supervised.kill());
+  };
+  const onAbort = (): void => kill({ type: 'interrupted' });
+  signal.addEventListener('abort', onAbort);
+  if (signal.aborted) onAbort();
+  const timer = setInterval(
+    () => {
+      const ranMs = clock.tick();
+      if (isActive()) lastProgressMs = ranMs;
+      if (ranMs >= limits.wallMs) kill({ type: 'over-time' });
+      if (ranMs - lastProgressMs >= limits.idleMs) kill({ type: 'silent' });
+    },
+    Math.min(limits.idleMs / 4, limits.wallMs / 4, 1_000),
+  );
+  try {
+    const exit = await supervised.done;
+    if (forcedExit === null && exit.type === 'exited' && exit.isCasualty === true)
+      throw new HostFaultError(
+        { code: 'memory-full' },
+        'this PC was out of memory, and its system has ended the command',
+      );
+    return forcedExit ?? exit;
+  } finally {
+    clearInterval(timer);
+    signal.removeEventListener('abort', onAbort);
+  }
+}
+
+/** Creates a buffer for the last lines of an agent CLI's stderr. */
+export const createStderrTail = (): TailBuffer => new TailBuffer(5, 300);
+
+/** Formats the last output lines as a suffix for a failure reason. */
+export const formatLastOutput = (lines: readonly string[]): string =>
+  lines.length === 0 ? '' : `; its last output: ${lines.join(' | ')}`;
+
+/** Describes which time limit was reached, as a phrase that follows the command name. */
+export const describeTimeout = (limitType: 'over-time' | 'silent', limits: TimeLimits): string =>
+  limitType === 'over-time'
+    ? `was stopped after ${formatElapsed(limits.wallMs)}, the task's time limit`
+    : `was stopped after ${formatElapsed(limits.idleMs)} without output`;
+
+/** Formats an elapsed time for display, such as `3 min` or `1.5 s`. */
+export const formatElapsed = (ms: number): string =>
+  ms >= 120_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 100) / 10} s`;

@@ -1,0 +1,168 @@
+import { priorityRank } from '../protocol/values/names.ts';
+import { createSupersededCheck, pullKeyOf } from './follow-ups.ts';
+import type { TaskJson } from './task-json.ts';
+import { isEnded } from './task-text.ts';
+import { isWaitingForUser } from './wait-reason.ts';
+
+/**
+ * The groups of the task list, by what the tasks need from the user, most urgent first. Shared by the terminal and the
+ * web page.
+ */
+export const Groups = ['person', 'review', 'working', 'waiting', 'merged', 'ended'] as const;
+export type GroupName = (typeof Groups)[number];
+
+export const groupHeadings: Readonly<Record<GroupName, string>> = {
+  person: 'Needs you',
+  review: 'To review',
+  working: 'Working',
+  waiting: 'Waiting',
+  merged: 'Merged',
+  ended: 'Ended',
+};
+
+export interface Group {
+  readonly name: GroupName;
+  readonly tasks: readonly TaskJson[];
+}
+
+/** How long a failure stays in "Needs you". A failure on Friday evening is still shown on Monday. */
+export const attentionPeriodMs = 3 * 24 * 3_600_000;
+/** How long a pull request is tracked. After that, no review is expected and no PC polls it. */
+export const pullTrackingMs = 14 * 24 * 3_600_000;
+
+/** Returns the time of the task's last change: its resolution, the end of its last attempt, or its submission. */
+export const changedAt = ({ resolution, attempts, createdAt }: TaskJson): string =>
+  resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
+
+/**
+ * Sorts tasks into groups, and omits empty groups. An issue is listed once, unless it has several open pull requests.
+ */
+export function groupTasks(tasks: Iterable<TaskJson>, nowMs: number): readonly Group[] {
+  const allTasks = [...tasks];
+  const groups: Record<GroupName, TaskJson[]> = {
+    person: [],
+    review: [],
+    working: [],
+    waiting: [],
+    merged: [],
+    ended: [],
+  };
+  const isSuperseded = createSupersededCheck(allTasks);
+  const published: TaskJson[] = [];
+  const knownIds = new Set<string>(allTasks.map(({ id }) => id));
+  for (const task of allTasks) {
+    if (task.status !== 'in-review' && knownIds.has(task.retriedAs ?? task.duplicateOf ?? '')) continue;
+    const group = groupOf(task, nowMs, isSuperseded);
+    if (group === 'published') published.push(task);
+    else groups[group].push(task);
+  }
+  const pullsWithWork = new Set(
+    (['person', 'working', 'waiting'] as const).flatMap((group) => groups[group].map(pullKeyOf)),
+  );
+  const listedPulls = new Set<string>();
+  for (const task of published.sort(byOldest)) {
+    const pull = pullKeyOf(task);
+    // List each pull request once, under the task that created it.
+    const isAlreadyListed = pull !== null && listedPulls.has(pull);
+    // A pull request with pending work is not ready for review.
+    const openPullGroup = pull !== null && pullsWithWork.has(pull) ? 'waiting' : 'review';
+    groups[isAlreadyListed ? 'ended' : task.status === 'merged' ? 'merged' : openPullGroup].push(task);
+    if (pull !== null) listedPulls.add(pull);
+  }
+  return Groups.flatMap((name) =>
+    groups[name].length === 0 ? [] : [{ name, tasks: groups[name].sort(sortOrders[name] ?? byLatestChange) }],
+  );
+}
+
+/** Returns a task's group, or `published` if the group depends on other work on the same pull request. */
+function groupOf(
+  task: TaskJson,
+  nowMs: number,
+  isSuperseded: (task: TaskJson) => boolean,
+): Exclude<GroupName, 'review' | 'merged'> | 'published' {
+  const isRecent = nowMs - Date.parse(changedAt(task)) < attentionPeriodMs;
+  const needsUser = (): boolean => isRecent && task.retriedAs === null && !isSuperseded(task);
+  switch (task.status) {
+    case 'waiting':
+      return isWaitingForUser(task) ? 'person' : task.state === 'open' ? 'waiting' : 'working';
+    case 'working':
+    case 'newer':
+      return 'working';
+    case 'needs-answer':
+    case 'failed':
+      return needsUser() ? 'person' : 'ended';
+    case 'in-review': {
+      if (task.result?.verified === false && needsUser()) return 'person';
+      const pull = task.result?.pullRequest;
+      // The mesh never learns whether a branch on a git server was merged, so go by age.
+      if (pull == null) return isRecent ? 'published' : 'ended';
+      const isAbandoned = pull.unknownSince !== undefined && nowMs - Date.parse(pull.unknownSince) > pullTrackingMs;
+      return isAbandoned ? 'ended' : 'published';
+    }
+    case 'merged':
+      return 'published';
+    case 'closed':
+    case 'cancelled':
+    case 'continued':
+    case 'dismissed':
+      return 'ended';
+  }
+}
+
+const byId = (a: TaskJson, b: TaskJson): number => (a.id < b.id ? -1 : 1);
+
+function byLatestChange(a: TaskJson, b: TaskJson): number {
+  const [left, right] = [changedAt(a), changedAt(b)];
+  return left > right ? -1 : left < right ? 1 : byId(a, b);
+}
+
+const byOldest = (a: TaskJson, b: TaskJson): number =>
+  a.createdAt < b.createdAt ? -1 : a.createdAt > b.createdAt ? 1 : byId(a, b);
+
+/** Orders waiting tasks by priority, then by age. Pull requests that wait for more work come last. */
+const byStartOrder = (a: TaskJson, b: TaskJson): number =>
+  Number(isEnded(a)) - Number(isEnded(b)) || priorityRank(b.priority) - priorityRank(a.priority) || byOldest(a, b);
+
+/** The sort order of each group. All other groups show the latest change first. */
+const sortOrders: Readonly<Partial<Record<GroupName, (a: TaskJson, b: TaskJson) => number>>> = {
+  // Oldest first, so a row keeps its position when other work starts.
+  working: byOldest,
+  waiting: byStartOrder,
+};
+
+interface AllocationStep {
+  readonly names: readonly GroupName[];
+  /** Maximum number of tasks per group in this step. */
+  readonly maxTasks?: number;
+}
+
+/** The order in which groups are given lines. Groups within one step get equal shares. */
+const allocationSteps: readonly AllocationStep[] = [
+  // First give each group one line, so many questions cannot hide a pending review.
+  { names: ['person', 'working', 'review', 'waiting'], maxTasks: 1 },
+  { names: ['person', 'working'] },
+  { names: ['review', 'waiting'] },
+  { names: ['merged', 'ended'] },
+];
+
+/**
+ * Returns how many tasks of each group to show in `availableLines`. Each group also takes a heading line, even if none
+ * of its tasks fit.
+ */
+export function allocateLines(groups: readonly Group[], availableLines: number): readonly number[] {
+  const shares = groups.map(() => 0);
+  let remainingLines = availableLines - groups.length;
+  for (const { names, maxTasks = Number.POSITIVE_INFINITY } of allocationSteps) {
+    for (let round = 0, hasMoreTasks = true; hasMoreTasks && remainingLines > 0 && round < maxTasks; round += 1) {
+      hasMoreTasks = false;
+      for (const [index, { name, tasks }] of groups.entries()) {
+        if (remainingLines < 1 || !names.includes(name) || tasks.length <= round) continue;
+        hasMoreTasks = true;
+        if ((shares[index] ?? 0) > round) continue;
+        shares[index] = round + 1;
+        remainingLines -= 1;
+      }
+    }
+  }
+  return shares;
+}

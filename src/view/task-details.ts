@@ -1,0 +1,56 @@
+import { formatElapsed, formatLocalTime, sanitizeName } from '../base/console-text.ts';
+import { formatUsd } from '../protocol/values/money.ts';
+import { explainPlacement } from './placement-reason.ts';
+import type { TaskJson } from './task-json.ts';
+import {
+  hasLostMajority,
+  isEnded,
+  isForked,
+  modelsText,
+  nextStepText,
+  type PeerNameLookup,
+  resultText,
+  savedText,
+  statusWord,
+} from './task-text.ts';
+import { explainWait } from './wait-reason.ts';
+
+/** The labelled details of a task, worded the same in every UI. Each UI shows as many as it has room for. */
+
+/** A null text means that the detail does not apply. */
+export type DetailRow = readonly [label: string, text: string | null];
+
+/** Returns a task's details, most important first, because callers may truncate the list. */
+export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: number = Date.now()): readonly DetailRow[] {
+  const { id, result, cancelPending, retriedAs, answered, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
+  return [
+    ['result', result && resultText(task)],
+    resolutionRow(task, nowMs),
+    ['next', nextStepText(task, nameOf)],
+    [statusWord(task), explainWait(task)],
+    [
+      'cancel',
+      cancelPending
+        ? `pending until most of the PCs that store it are back; \`peer adopt ${id.slice(0, 8)}\` withdraws it`
+        : null,
+    ],
+    [answered === undefined ? 'retried' : 'goes on', retriedAs && `as ${retriedAs.slice(0, 8)}`],
+    [
+      'now',
+      isEnded(task) ? null : progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`,
+    ],
+    ['why', explainPlacement(task, nameOf)],
+    ['saved', savedText(task, nowMs)],
+    ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
+    ['model', modelsText(task)],
+    ['twice?', isForked(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
+    ['retry of', retryOf?.slice(0, 8) ?? null],
+    ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
+  ];
+}
+
+function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {
+  if (resolution === undefined) return ['', null];
+  const { state, at, by } = resolution;
+  return [state, `${formatLocalTime(at, nowMs)}${by === null ? '' : ` by ${sanitizeName(by)}`}`];
+}

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { sanitizeForForge, sanitizeLineForForge } from '../../src/base/sanitize-for-forge.ts';
+
+/** `|` stands for the invisible character. */
+const marked = (text: string): string => text.replaceAll('\u200B', '|');
+
+test.each([
+  ['broken since fixes #45', 'broken since fixes #|45'],
+  ['Closes: owner/repo#45, GH-46 and #47', 'Closes: owner/repo#|45, GH-|46 and #|47'],
+  ['fixes https://github.com/o/r/issues/45', 'fixes| https://github.com/o/r/issues/45'],
+  ['thanks @someone and @org/team', 'thanks @|someone and @|org/team'],
+  ['x ignores [skip ci]', 'x ignores [|skip ci]'],
+  ['[CI Skip] [no ci] [skip actions] [actions skip]', '[|CI Skip] [|no ci] [|skip actions] [|actions skip]'],
+  ['***NO_CI***', '***|NO_CI***'],
+  ['x\n\nskip-checks:true', 'x\n\nskip-checks|:true'],
+  ['Co-authored-by: Eve <e@x.org>\nsigned-off-by : Eve', 'Co-authored-by|: Eve <e@x.org>\nsigned-off-by| : Eve'],
+  ['Mesh-Task: 1', 'Mesh-Task|: 1'],
+])('%j no longer triggers anything on GitHub, and reads the same', (text, expected) => {
+  expect(marked(sanitizeForForge(text))).toBe(expected);
+  expect(sanitizeForForge(sanitizeForForge(text))).toBe(sanitizeForForge(text));
+});
+
+test.each([
+  'fix: close the file',
+  'mail ann@example.org',
+  'see https://github.com/o/r/issues/45',
+  'a[i] skips one',
+  'C# 7, issue 45',
+  'Change-Id: I0123\nRelease-Notes: none',
+])('%j is not changed', (text) => {
+  expect(sanitizeForForge(text)).toBe(text);
+});
+
+test('a title loses its control characters and stays within its length limit', () => {
+  expect(marked(sanitizeLineForForge('thanks @\u001b[31msomeone\n[skip ci]', 100))).toBe('thanks @|someone [|skip ci]');
+  expect(sanitizeLineForForge('@a '.repeat(100), 250).length).toBeLessThanOrEqual(250);
+});

@@ -1,0 +1,129 @@
+import { statSync } from 'node:fs';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { brotliCompressSync } from 'node:zlib';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { openCostLedger } from '../../src/daemon/cost-ledger.ts';
+import type { TaskView } from '../../src/peer/core/step/io.ts';
+import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
+import { tombstoneOf } from '../../src/protocol/tombstone.ts';
+import { type PeerId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
+import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
+
+const dayMs = 24 * 3_600_000;
+const start = Date.parse('2026-03-01T12:00:00Z');
+
+let folder = '';
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'costs-'));
+});
+afterEach(() => rm(folder, { recursive: true, force: true }));
+
+/** A task that has ended on this day after one attempt, which has cost this much. */
+function ended(title: string, day: number, usd: number): TaskView {
+  const at = wallMs(start + day * dayMs);
+  const failed = { type: 'failed', reason: 'no', final: true } as const;
+  return makeView(title, { state: endAttempt(assign(initialState, beta, at), failed, at, usd, 'codex') }, {}, at);
+}
+
+/** All PCs remove a task 30 days after its end. */
+function prune(service: FakeService, view: TaskView): void {
+  const { generation } = view;
+  const version = { ballot: { number: 1, peer: beta, incarnation: 1 }, seq: 1 };
+  const tombstone = tombstoneOf(view.task, view.state, { ended: 1, generation, version });
+  service.views.delete(view.task.id);
+  if (tombstone !== null) service.pruned.set(view.task.id, tombstone);
+}
+
+const bookOf = (service: FakeService, day: number) =>
+  openCostLedger(service, { path: join(folder, 'costs'), log: () => {}, now: () => start + day * dayMs });
+
+/** What `peer cost` adds up on this day. The PC is then switched off. */
+async function totalOn(day: number, service: FakeService): Promise<number> {
+  await using book = await bookOf(service, day);
+  return book.rows().reduce((sum, { costUsd }) => sum + (costUsd ?? 0), 0);
+}
+
+it('a cost is remembered when its task is removed, and counted once', async () => {
+  const view = ended('a', 0, 1.5);
+  const service = new FakeService(view);
+  for (const day of [0, 1, 20]) expect(await totalOn(day, service)).toBe(1.5);
+  prune(service, view);
+  for (const day of [31, 60, 300]) expect(await totalOn(day, service)).toBe(1.5);
+  expect(await totalOn(367, service)).toBe(0);
+});
+
+it('what ended while this PC was off for months, or before it joined, is known by its total', async () => {
+  const [early, late] = [ended('early', 0, 1), ended('late', 50, 2)];
+  const service = new FakeService();
+  prune(service, early);
+  expect(await totalOn(40, service)).toBe(1);
+  prune(service, late);
+  for (const day of [100, 101, 140]) expect(await totalOn(day, service)).toBe(3);
+});
+
+it('what this PC saw in its last hours, before it was off for months, is counted once', async () => {
+  const view = ended('a', 0.1, 1.5);
+  const service = new FakeService(view);
+  expect(await totalOn(0.2, service)).toBe(1.5);
+  prune(service, view);
+  expect(await totalOn(40, service)).toBe(1.5);
+});
+
+it('a cost is counted once, even if the clock was months behind at a start', async () => {
+  const view = ended('a', 0, 1.5);
+  const service = new FakeService(view);
+  expect(await totalOn(1, service)).toBe(1.5);
+  prune(service, view);
+  for (const day of [60, -90, 60, 61]) expect(await totalOn(day, service), `day ${day}`).toBe(1.5);
+});
+
+it('a damaged file is replaced by what the tasks say', async () => {
+  await writeFile(join(folder, 'costs'), 'nonsense');
+  expect(await totalOn(1, new FakeService(ended('a', 0, 1.5)))).toBe(1.5);
+});
+
+it('takes a few kilobytes for a year', async () => {
+  const service = new FakeService();
+  for (let day = 0; day < 360; day += 1) {
+    for (const usd of [1.2345, 0.77]) {
+      const view = ended(`${day} ${usd}`, day, usd + (day % 7) / 10);
+      service.views.set(view.task.id as TaskId, view);
+    }
+  }
+  await totalOn(360, service);
+  expect(statSync(join(folder, 'costs')).size).toBeLessThan(8_000);
+});
+
+it('the book of a busy year opens whole', async () => {
+  const rows = Array.from({ length: 10 * 366 }, (_, index) => ({
+    ...{ day: new Date(start - Math.floor(index / 10) * dayMs).toISOString().slice(0, 10), peer: beta, agent: 'codex' },
+    ...{ repository: `acme/${index % 10}`, costUsd: ((index * 7_919) % 5_000) / 1_000, runs: 1, unpriced: 0 },
+  }));
+  const packed = brotliCompressSync(JSON.stringify({ seenAt: start, gaps: [], rows }));
+  await writeFile(join(folder, 'costs'), packed.toString('base64'));
+  await using book = await bookOf(new FakeService(), 0);
+  expect(book.rows()).toHaveLength(rows.length);
+});
+
+it('books a review on the PC and agent that made it', async () => {
+  const [service, at, peer] = [new FakeService(), wallMs(start), 'reader' as PeerId];
+  const [failed, review] = [
+    { type: 'failed', reason: 'no', final: true } as const,
+    { agent: 'anthropic', peer, costUsd: 0.25 },
+  ];
+  service.change(
+    makeView('t', { state: endAttempt(assign(initialState, beta, at), failed, at, 1, 'codex', { review }) }, {}, at),
+  );
+  await using book = await bookOf(service, 0);
+  expect(book.rows()).toMatchObject([{ peer: beta, agent: 'codex', costUsd: 0.75 }, review]);
+});
+
+it('a write that has failed is repeated, although nothing has changed since', async () => {
+  await rm(folder, { recursive: true });
+  const book = await bookOf(new FakeService(ended('a', 0, 1.5)), 0);
+  await mkdir(folder);
+  await book[Symbol.asyncDispose]();
+  expect(await totalOn(1, new FakeService())).toBe(1.5);
+});

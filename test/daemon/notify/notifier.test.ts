@@ -1,0 +1,174 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { createCustomChannel, createDesktopChannel } from '../../../src/daemon/notify/channels.ts';
+import type { Notice } from '../../../src/daemon/notify/notice.ts';
+import { type Channels, startNotifier } from '../../../src/daemon/notify/notifier.ts';
+import { initialState } from '../../../src/protocol/state.ts';
+import type { PeerId } from '../../../src/protocol/values/ids.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { cleanEnv } from '../../support/cli.ts';
+import { standIn } from '../../support/stand-in.ts';
+import { waitFor } from '../../support/wait.ts';
+import { failed } from './phases.ts';
+
+let folder: string;
+let file: string;
+let logged: string[];
+let stops: (() => void)[];
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'notify-'));
+  file = join(folder, 'told');
+  [logged, stops] = [[], []];
+});
+afterEach(() => {
+  for (const stop of stops) stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const failedAt = (title: string, at: number) =>
+  makeView(title, { state: { ...initialState, phase: failed('no tests'), endedAt: wallMs(at) } });
+const failedNow = (title: string) => failedAt(title, Date.now() + 1_000);
+const open = (title: string) => makeView(title);
+
+async function start(service: FakeService, channels: Partial<Channels>, self: PeerId = service.self, waitingMs = 0) {
+  const peer = { self, view: () => service, subscribe: service.subscribe.bind(service) };
+  const stop = await startNotifier(peer, {
+    path: join(folder, 'notifications.json'),
+    channels: { desktop: null, own: null, ...channels },
+    log: (level, _, { reason }) => logged.push(`${level} ${reason}`),
+    waitingMs,
+  });
+  stops.push(stop);
+  return stop;
+}
+
+const lines = (): readonly string[] => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []);
+const told = (): readonly string[] => lines().map((line) => /^"(.*?)" \(/.exec(JSON.parse(line).text)?.[1] ?? line);
+
+it('a notify command gets each event once, even after a restart, and none from before the first start', async () => {
+  const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
+  const service = new FakeService(failedAt('long ago', 1_000), open('one'));
+  const stop = await start(service, { own });
+  service.change(failedNow('one'));
+  service.change(failedNow('one'));
+  await waitFor('the command to be told', () => told().length > 0);
+  stop();
+  // The second ended while this peer was stopped. It hears of the first again, because its store was lost.
+  const restarted = new FakeService(failedNow('two'));
+  await start(restarted, { own });
+  restarted.change(failedNow('one'));
+  restarted.change(failedNow('three'));
+  await waitFor('the third', () => told().includes('three'));
+  expect(told()).toEqual(['one', 'two', 'three']);
+});
+
+it('a notify command runs no code from a stranger’s title', async () => {
+  // A notice shows only the beginning of a long title.
+  const title = `$(touch a) \`touch b\` "; touch c; '`;
+  const own = createCustomChannel(
+    `cd '${folder}'; printf '%s\\n' "$PEER_EVENT" "$PEER_TITLE" "$PEER_TEXT" > '${file}'`,
+    cleanEnv(),
+  );
+  const service = new FakeService();
+  await start(service, { own });
+  service.change(failedNow(title));
+  await waitFor('the command to be told', () => lines().length === 3);
+  expect(lines()).toEqual(['failed', 'A task has failed', expect.stringContaining(title)]);
+  expect(['a', 'b', 'c'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
+});
+
+it('the desktop shows only notifications of tasks that were submitted on that PC', async () => {
+  standIn(folder, 'notify-send', `printf '%s\\n' "$@" >> '${file}'; echo "\${GITHUB_TOKEN-no token}" >> '${file}'`);
+  const env = cleanEnv({ PATH: `${folder}:${process.env.PATH}`, GITHUB_TOKEN: 'secret' });
+  const service = new FakeService();
+  const ownTold: string[] = [];
+  const own = async ({ text }: { text: string }) => {
+    ownTold.push(text);
+    return null;
+  };
+  const stop = await start(service, { desktop: createDesktopChannel(env, false), own }, beta);
+  service.change(failedNow('from another PC'));
+  await waitFor('the other channel', () => ownTold.length === 1);
+  stop();
+  await start(service, { desktop: createDesktopChannel(env, false) });
+  service.change(failedNow('<b>bold</b> & more'));
+  await waitFor('the notification', () => lines().length === 5);
+  expect(lines()).toEqual([
+    '--app-name=issue-mesh',
+    '--',
+    'A task has failed',
+    expect.stringContaining('"&lt;b&gt;bold&lt;/b&gt; &amp; more"'),
+    'no token',
+  ]);
+});
+
+it.each([
+  ['me:p%40ss', 'me:p@ss'],
+  ['me:100%', 'me:100%'],
+  [':tk_of_ntfy', ':tk_of_ntfy'],
+])(
+  'a notify URL gets the event as JSON, and a failure is logged without the secrets in the URL (%s)',
+  async (written, login) => {
+    const bodies: string[] = [];
+    const server = createServer((request, response) => {
+      let body = '';
+      request.on('data', (chunk) => {
+        body += chunk;
+      });
+      request.on('end', () => {
+        bodies.push(`${request.method} ${request.headers.authorization} ${JSON.parse(body).event}`);
+        response.writeHead(404).end();
+      });
+    }).listen(0, '127.0.0.1');
+    await waitFor('the server', () => server.listening);
+    const { port } = server.address() as AddressInfo;
+    const service = new FakeService();
+    await start(service, { own: createCustomChannel(`http://${written}@127.0.0.1:${port}/secret`, {}) });
+    service.change(failedNow('one'));
+    await waitFor('the failure to be logged', () => logged.length > 0);
+    server.close();
+    expect(bodies).toEqual([`POST Basic ${btoa(login)} failed`]);
+    expect(logged).toEqual([`warn "notify" in config.json failed: 127.0.0.1:${port} answered with HTTP status 404`]);
+  },
+);
+
+it('a notify command that fails is logged with its last output', async () => {
+  const service = new FakeService();
+  await start(service, { own: createCustomChannel('echo "no such topic" >&2; exit 3', cleanEnv()) });
+  service.change(failedNow('one'));
+  await waitFor('the failure to be logged', () => logged.length > 0);
+  expect(logged).toEqual(['warn "notify" in config.json failed: exit code 3: no such topic']);
+});
+
+it('a waiting task is reported only if it still waits after a while', async () => {
+  const stalled = {
+    type: 'declined',
+    declined: [{ why: { code: 'no-token' }, until: null, names: ['alpha'], count: 1 }],
+  };
+  const waits = (title: string) => makeView(title, { stalled: stalled as never });
+  const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
+  const service = new FakeService();
+  await start(service, { own }, undefined, 50);
+  service.change(waits('soon taken'));
+  service.change(open('soon taken'));
+  service.change(waits('still waiting'));
+  await waitFor('the command to be told', () => told().length > 0);
+  expect(told()).toEqual(['still waiting']);
+});
+
+it('a notice that could not be delivered is sent again', async () => {
+  const service = new FakeService(open('one'));
+  const sent: string[] = [];
+  const own = async ({ event }: Notice) => (sent.push(event) === 1 ? 'the phone is off' : null);
+  const options = { path: join(folder, 'notifications.json'), log: () => {}, retryAfterMs: 0 };
+  stops.push(await startNotifier(service, { ...options, channels: { desktop: null, own } }));
+  service.change(failedNow('one'));
+  await waitFor('the second try', () => sent.length === 2);
+  expect(sent).toEqual(['failed', 'failed']);
+});

@@ -1,0 +1,180 @@
+import { expect, it } from 'vitest';
+import { formatLocalTime } from '../../src/base/console-text.ts';
+import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
+import { taskJson } from '../../src/peer/control/json.ts';
+import { allocateLines, type GroupName, groupTasks } from '../../src/view/groups.ts';
+import { withStatus } from '../../src/view/status.ts';
+import { taskStatusLabel } from '../../src/view/status-label.ts';
+import type { TaskJson } from '../../src/view/task-json.ts';
+import { splitQuestion } from '../../src/view/task-text.ts';
+import { makeView } from '../peer/control/fake-service.ts';
+
+const nowMs = Date.parse('2026-03-04T12:00:00Z');
+const at = (hour: number): string => `2026-03-04T0${hour}:00:00.000Z`;
+const task = (title: string, hour: number, more: Partial<TaskJson> = {}): TaskJson => ({
+  ...taskJson(makeView(title)),
+  ...{ createdAt: at(hour), repository: 'acme/widgets', ...more },
+});
+
+type Pull = NonNullable<NonNullable<TaskJson['result']>['pullRequest']>;
+
+const pulled = (title: string, hour: number, number: number, more: Partial<Pull> = {}, verified = true): TaskJson => {
+  const url = `https://github.com/acme/widgets/pull/${number}`;
+  const pullRequest = { number, url, state: 'open', checks: null, review: null, ...more } as const;
+  return task(title, hour, { state: 'done', result: { branch: 'peer/x', commit: null, pullRequest, verified } });
+};
+const followUp = (title: string, hour: number, number: number, more: Partial<TaskJson> = {}): TaskJson =>
+  task(title, hour, { key: `github:acme/widgets!${number}:checks:${hour}`, ...more });
+
+const namesIn = (...tasks: readonly TaskJson[]): Readonly<Record<string, readonly string[]>> =>
+  Object.fromEntries(
+    groupTasks(tasks.map(withStatus), nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]),
+  );
+const notesIn = (...tasks: readonly TaskJson[]): readonly string[] =>
+  groupTasks(tasks.map(withStatus), nowMs).flatMap((group) =>
+    group.tasks.map((one) => taskStatusLabel(one, group.name, () => 'desktop', nowMs).text),
+  );
+
+it('a pull request is to be reviewed until it is merged or closed', () => {
+  expect(
+    namesIn(pulled('a', 1, 1), pulled('b', 2, 2, { state: 'merged' }), pulled('c', 3, 3, { state: 'closed' })),
+  ).toEqual({ review: ['a'], merged: ['b'], ended: ['c'] });
+});
+
+it('a branch without a pull request is to be reviewed until a person has merged or deleted it', () => {
+  const branch = (title: string, more: Partial<NonNullable<TaskJson['result']>> = {}): TaskJson =>
+    task(title, 1, {
+      ...{ state: 'done', result: { branch: 'peer/x', commit: null, pullRequest: null, verified: null, ...more } },
+    });
+  const [open, merged] = [branch('open'), branch('merged', { branchState: 'merged' })];
+  const deleted = branch('deleted', { branchState: 'deleted', verified: false });
+  expect(namesIn(open, merged, deleted)).toEqual({ review: ['open'], merged: ['merged'], ended: ['deleted'] });
+  expect(notesIn(deleted)).toEqual([expect.stringMatching(/^branch deleted · /)]);
+  const list = describeTasks([open, merged, deleted], () => 'desktop', nowMs);
+  expect(list.match(/peer\/x.*$/gm)).toEqual(['peer/x', 'peer/x merged', 'peer/x deleted']);
+});
+
+it('a pull request stays to be reviewed when its task is retried, and when its tests failed long ago', () => {
+  const retriedAs = 'f'.repeat(64) as TaskJson['id'];
+  const again = (more: Partial<TaskJson>): TaskJson => task('again', 2, { round: 2, ...more });
+  const first = { ...pulled('first', 1, 1), retriedAs };
+  expect(namesIn(first, again({ state: 'cancelled' }))).toEqual({ review: ['first'], ended: ['again'] });
+  expect(namesIn(first, again({ state: 'assigned' }))).toEqual({ review: ['first'], working: ['again'] });
+  expect(namesIn(first, { ...pulled('second', 2, 2), round: 2 })).toEqual({ review: ['second', 'first'] });
+  expect(namesIn({ ...pulled('draft', 1, 1, {}, false), retriedAs })).toEqual({ review: ['draft'] });
+  expect(namesIn({ ...pulled('old draft', 1, 1, {}, false), createdAt: '2026-02-01T00:00:00.000Z' })).toEqual({
+    review: ['old draft'],
+  });
+  expect(namesIn({ ...pulled('merged', 1, 1, { state: 'merged' }), retriedAs })).toEqual({ merged: ['merged'] });
+  expect(namesIn({ ...pulled('closed', 1, 1, { state: 'closed' }), retriedAs })).toEqual({ ended: ['closed'] });
+});
+
+it('a pull request that nobody has looked at for two weeks is not to be reviewed any more', () => {
+  const unknown = (day: string) => pulled(day, 1, Number(day.slice(-2)), { unknownSince: `${day}T13:00:00.000Z` });
+  expect(namesIn(unknown('2026-02-19'), unknown('2026-02-17'))).toEqual({
+    review: ['2026-02-19'],
+    ended: ['2026-02-17'],
+  });
+});
+
+it('an issue that was tried again is listed once', () => {
+  const again = task('again', 2, { round: 2, state: 'assigned' });
+  expect(namesIn(task('first', 1, { state: 'failed', retriedAs: again.id }), again)).toEqual({ working: ['again'] });
+});
+
+it('a merge is shown with its own time', () => {
+  const merged = (title: string, hour: number, mergedHour: number): TaskJson => ({
+    ...pulled(title, hour, hour, { state: 'merged' }),
+    resolution: { state: 'merged', at: at(mergedHour), by: 'anna' },
+  });
+  expect(namesIn(merged('merged last', 1, 9), merged('made last', 2, 3))).toEqual({
+    merged: ['merged last', 'made last'],
+  });
+  expect(notesIn(merged('a', 1, 9))).toEqual([`PR #1 · ${formatLocalTime(at(9), nowMs)}`]);
+});
+
+it.each([
+  ['Which client? Pick one:\n- the old one\n- the new one', 0],
+  ['Choose a client:\n- the old one\n- the new one', 0],
+  ['I found two.\nShould I use:\n1. the old one?\n2. the new one?', 1],
+  ['It calls /users?id=1.\nIs that right?\nOr should it post?', 1],
+])('a question is shown whole: %j', (question, saidLines) => {
+  const lines = question.split('\n');
+  expect(splitQuestion(question)).toEqual({
+    said: lines.slice(0, saidLines),
+    asked: lines.slice(saidLines).join(' / '),
+  });
+});
+
+it('the line of a draft says that its tests fail', () => {
+  const draft = pulled('old draft', 1, 8, { checks: 'passed' }, false);
+  expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual([
+    'PR #8 · its tests fail · checks passed',
+  ]);
+});
+
+it('a pull request has one line, named by its issue, however many follow-ups it had', () => {
+  const done = (state: Pull['state']) => {
+    const { result } = pulled('x', 0, 1, { state });
+    return [pulled('issue', 1, 1, { state }), followUp('checks', 2, 1, { state: 'done', result })];
+  };
+  expect(namesIn(...done('open'))).toEqual({ review: ['issue'], ended: ['checks'] });
+  expect(namesIn(...done('merged'))).toEqual({ merged: ['issue'], ended: ['checks'] });
+});
+
+it('a pull request is not to be reviewed while it is worked on, or needs an answer', () => {
+  const issue = pulled('issue', 1, 1);
+  expect(namesIn(issue, followUp('checks', 2, 1))).toEqual({ waiting: ['checks', 'issue'] });
+  expect(namesIn(issue, followUp('checks', 2, 1, { state: 'failed' }))).toEqual({
+    person: ['checks'],
+    waiting: ['issue'],
+  });
+});
+
+it('a draft whose tests fail needs a person, until later work has fixed it', () => {
+  const draft = pulled('draft', 1, 1, {}, false);
+  expect(namesIn(draft)).toEqual({ person: ['draft'] });
+  const { result } = pulled('x', 0, 1);
+  expect(namesIn(draft, followUp('checks', 2, 1, { state: 'done', result }))).toEqual({
+    review: ['draft'],
+    ended: ['checks'],
+  });
+});
+
+it('what waits is in the order in which it starts', () => {
+  expect(namesIn(task('second', 2), task('first', 1), task('urgent', 3, { priority: 'high' }))).toEqual({
+    waiting: ['urgent', 'first', 'second'],
+  });
+});
+
+it('says what happened to a pull request on GitHub', () => {
+  expect(notesIn(pulled('a', 1, 7, { checks: 'passed', review: 'approved' }))).toEqual([
+    'PR #7 · approved, checks passed',
+  ]);
+  expect(notesIn(pulled('a', 1, 7, { checks: 'running' }))).toEqual(['PR #7 · checks running']);
+  expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7']);
+});
+
+it('names an attempt by the number that `peer logs --attempt` takes', () => {
+  const attempt = (number: number, outcome: string | null) => ({
+    ...{ number, outcome, worker: 'w' as TaskJson['submitter'], startedAt: at(1), reason: null, keptIn: null },
+    ...{ endedAt: outcome === null ? null : at(1), costUsd: null, agent: null, checkpoints: [] },
+  });
+  const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
+  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 4']);
+});
+
+it('each group shows a task; then what needs a person and what is worked on get their room, and last what is past', () => {
+  const many = (name: GroupName, count: number) => ({
+    name,
+    tasks: Array.from({ length: count }, (_, index) => task(`${index}`, 1)),
+  });
+  const groups = [many('person', 30), many('working', 2), many('merged', 300)];
+  expect(allocateLines(groups, 12)).toEqual([7, 2, 0]);
+  expect(allocateLines(groups, 40)).toEqual([30, 2, 5]);
+  expect(allocateLines(groups, 2)).toEqual([0, 0, 0]);
+  expect(allocateLines(groups, 1_000)).toEqual([30, 2, 300]);
+  const all = [many('person', 1), many('review', 9), many('working', 3), many('waiting', 9), many('ended', 9)];
+  expect(allocateLines(all, 9)).toEqual([1, 1, 1, 1, 0]);
+  expect(allocateLines(all, 12)).toEqual([1, 2, 3, 1, 0]);
+});
