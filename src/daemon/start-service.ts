@@ -28,7 +28,7 @@ import type { StartOptions } from './start-options.ts';
 import { cliPath } from './updater/cli-path.ts';
 import { Rollout } from './updater/rollout.ts';
 
-interface StartedService {
+export interface StartedService {
   readonly service: PeerService;
   readonly store: Store;
   readonly isFirst: boolean;

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
-import { stripControlCharacters } from '../../base/lines.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isVerified, verdictFromTrailer } from '../../project/testing/verdict.ts';
@@ -30,7 +29,7 @@ import {
   unchangedResult,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
-import type { Executor, ExecutorEvent } from '../executors/executor.ts';
+import type { Executor } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { toAgentNoteOrThrow } from '../forge/refusal.ts';
 import { Grants } from '../publish/grants.ts';
@@ -46,12 +45,10 @@ import { AttemptTests } from '../testing/attempt-tests.ts';
 import { withTestProblem } from '../testing/test-problem.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { withAttachments, withDescription } from './attachments.ts';
-import type { AttemptLog } from './attempt-log.ts';
-import { UsageReporter } from './attempt-usage.ts';
+import { AttemptReporter } from './attempt-reporter.ts';
 import type { AttemptResources, JobDeps, StepDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
-import { ProgressThrottle } from './progress.ts';
 import { type FinishedOutcome, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
 
 /** An agent that fails sooner than this is probably broken on this PC. */
@@ -64,12 +61,10 @@ export class JobRun {
   readonly #report: (report: AgentReport) => void;
   readonly #abort = new AbortController();
   readonly #grants = new Grants();
-  readonly #progress: ProgressThrottle;
+  readonly #reporter: AttemptReporter;
   readonly notes: Notes;
   /** Prefix of the process tags of this attempt. */
   readonly #processTagPrefix: string;
-  #log: AttemptLog | null = null;
-  readonly #usage: UsageReporter;
   #stopReason: StopReason | null = null;
   #tests: AttemptTests | null = null;
   #workLoop: WorkLoop | null = null;
@@ -83,9 +78,8 @@ export class JobRun {
     this.#deps = deps;
     this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
     this.#report = report;
-    this.#usage = new UsageReporter(deps.planReservePercent, report);
+    this.#reporter = new AttemptReporter(deps.planReservePercent, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
-    this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.#costUsd }));
   }
 
   grant(step: PublishStep, validMs: number): void {
@@ -102,9 +96,7 @@ export class JobRun {
     const result = await this.#attempt().catch((error: unknown) => this.#errorToResult(error));
     const finalResult =
       this.#signal.aborted && result.type !== 'done' ? stoppedResult(this.#costUsd) : this.#withKeptFolder(result);
-    this.#progress.close();
-    this.#writeLog(`ended: ${describeAttemptResult(finalResult)}`);
-    this.#log?.close();
+    this.#reporter.close(`ended: ${describeAttemptResult(finalResult)}`);
     return finalResult;
   }
 
@@ -114,7 +106,7 @@ export class JobRun {
   }
 
   get #costUsd(): number | null {
-    return this.#usage.costUsd;
+    return this.#reporter.usage.costUsd;
   }
 
   get #event(): string {
@@ -129,8 +121,8 @@ export class JobRun {
     const { task, attempt } = this.#job;
     const { forgeFor, executor, logs } = this.#deps;
     this.#signal.throwIfAborted();
-    this.#log = logs.open(task.id, attempt);
-    this.#writeLog(`attempt ${attempt}: ${task.body.title}`);
+    this.#reporter.attachLog(logs.open(task.id, attempt));
+    this.#reporter.log(`attempt ${attempt}: ${task.body.title}`);
     const { repository, source } = task.body;
     const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
@@ -186,10 +178,10 @@ export class JobRun {
       await this.#tests?.close();
       this.#keptFolder = await workspace.close(shouldDiscard);
       if (this.#keptFolder !== null)
-        this.#writeLog(`its work is nowhere else, so it is kept for a while: ${this.#keptFolder}`);
+        this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#keptFolder}`);
     } catch (error) {
       // If the folder cannot be removed now, the peer removes it at its next start.
-      this.#writeLog(String(error));
+      this.#reporter.log(String(error));
     }
   }
 
@@ -201,7 +193,7 @@ export class JobRun {
       event: this.#event,
       executor,
       signal: this.#signal,
-      reportProgress: (text) => this.#reportProgress(text),
+      reportProgress: this.#reporter.reportProgress,
     });
     this.#deps.access.invalidate(this.#job.task.body.repository);
     return opened;
@@ -212,34 +204,11 @@ export class JobRun {
     resources: AttemptResources,
     refusals: readonly string[] = [],
   ): Promise<AttemptResult> {
-    const { executor, publisher, forge, sandbox, template } = resources;
+    const { executor, publisher, sandbox } = resources;
     const budgetProblem = budgetExhaustedReason(this.#job, executor);
     if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
-    const deps = this.#createStepDeps(workspace, sandbox);
-    const tests = await AttemptTests.open({ ...deps, task: this.#job.task });
-    if (this.#job.mustTest) await tests.requireExecutables();
-    this.#tests = tests;
     const checkpointer = this.#createCheckpointer(workspace, executor);
-    const specialist = await this.#chooseSpecialist(workspace);
-    const task = await withAttachments(
-      await withDescription(this.#job.task, forge),
-      forge,
-      join(workspace.folder, 'attachments'),
-    );
-    await tests.setUp();
-    this.#reportProgress(`the agent has started (${executor.name})`);
-    const workLoop = new WorkLoop({
-      ...deps,
-      job: { ...this.#job, task },
-      executor,
-      specialist,
-      checkpointer,
-      notes: this.notes,
-      tests,
-      sandbox: tests.checkout.sandbox,
-      publishingNotes: [...resources.preflight.notes, ...refusals],
-      defaultTemplate: () => template,
-    });
+    const workLoop = await this.#prepareWorkLoop(workspace, resources, checkpointer, refusals);
     this.#workLoop = workLoop;
     const startedAt = performance.now();
     const outcome = await workLoop
@@ -249,19 +218,17 @@ export class JobRun {
         await checkpointer.save();
         throw error;
       });
-    if (this.#deps.planReservePercent > 0 && executor.isPrepaid === true && !this.#usage.hasPlanUsage)
-      this.#writeLog(`${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`);
-    // The next attempt and a user's retry both resume from this checkpoint. A follow-up resumes its session.
-    const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
-    const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
-    const willBeContinued = isUnfinished || (this.#isHandedOver && !isSaved(outcome));
-    if (willBeContinued && !workLoop.hasFilledDisk) await checkpointer.save();
+    if (this.#deps.planReservePercent > 0 && executor.isPrepaid === true && !this.#reporter.usage.hasPlanUsage)
+      this.#reporter.log(
+        `${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`,
+      );
+    if (this.#needsCheckpoint(outcome) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
     if (outcome.type === 'unchanged') return this.#endUnchanged(outcome.summary, workspace, publisher);
     if (outcome.type === 'failed' && outcome.isIgnored !== true && performance.now() - startedAt < immediateFailureMs) {
       return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
     }
-    if (outcome.type !== 'finished') return this.#toUnfinishedResult(outcome);
+    if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
     const commit = await this.#addCheckResults(workspace, outcome);
     const [isCurrent] = await awaitAll([
       workLoop.earlyFetch ?? workspace.fetch(this.#signal),
@@ -277,6 +244,47 @@ export class JobRun {
     return withTestProblem(result, outcome.verdict);
   }
 
+  /** Installs the clone's dependencies, and gathers everything that the agent needs. */
+  async #prepareWorkLoop(
+    workspace: Workspace,
+    resources: AttemptResources,
+    checkpointer: Checkpointer,
+    refusals: readonly string[],
+  ): Promise<WorkLoop> {
+    const { executor, forge, sandbox, template } = resources;
+    const deps = this.#createStepDeps(workspace, sandbox);
+    const tests = await AttemptTests.open({ ...deps, task: this.#job.task });
+    if (this.#job.mustTest) await tests.requireExecutables();
+    this.#tests = tests;
+    const specialist = await this.#chooseSpecialist(workspace);
+    const task = await withAttachments(
+      await withDescription(this.#job.task, forge),
+      forge,
+      join(workspace.folder, 'attachments'),
+    );
+    await tests.setUp();
+    this.#reporter.reportProgress(`the agent has started (${executor.name})`);
+    return new WorkLoop({
+      ...deps,
+      job: { ...this.#job, task },
+      executor,
+      specialist,
+      checkpointer,
+      notes: this.notes,
+      tests,
+      sandbox: tests.checkout.sandbox,
+      publishingNotes: [...resources.preflight.notes, ...refusals],
+      defaultTemplate: () => template,
+    });
+  }
+
+  /** The next attempt and a user's retry both resume from a checkpoint. A follow-up resumes its session. */
+  #needsCheckpoint(outcome: WorkOutcome): boolean {
+    const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
+    const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
+    return isUnfinished || (this.#isHandedOver && !isSaved(outcome));
+  }
+
   #createStepDeps(workspace: Workspace, sandbox: Sandbox): JobDeps & StepDeps {
     return {
       ...this.#deps,
@@ -285,13 +293,13 @@ export class JobRun {
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,
       signal: this.#signal,
-      onEvent: (event) => this.#onEvent(event),
-      reportProgress: (text) => this.#reportProgress(text),
+      onEvent: this.#reporter.onEvent,
+      reportProgress: this.#reporter.reportProgress,
     };
   }
 
   #openSandbox(): Sandbox {
-    return this.#deps.sandboxes.open((line) => this.#reportProgress(line));
+    return this.#deps.sandboxes.open(this.#reporter.reportProgress);
   }
 
   async #chooseSpecialist({ clone }: Workspace): Promise<Specialist> {
@@ -299,7 +307,7 @@ export class JobRun {
       model: this.#deps.model,
       hasFailed: hasFailedBefore(this.#job),
     });
-    for (const note of notes) this.#writeLog(note);
+    for (const note of notes) this.#reporter.log(note);
     return specialist;
   }
 
@@ -314,7 +322,7 @@ export class JobRun {
       report: this.#report,
       acknowledgedKeys: () => this.notes.acknowledgedKeys,
       whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
-      log: (text) => this.#writeLog(text),
+      log: (text) => this.#reporter.log(text),
     });
   }
 
@@ -336,7 +344,7 @@ export class JobRun {
     { attempt }: Checkpoint,
     resources: AttemptResources,
   ): Promise<AttemptResult> {
-    this.#reportProgress(`publishing what attempt ${attempt} has finished`);
+    this.#reporter.reportProgress(`publishing what attempt ${attempt} has finished`);
     const verified = workspace.saved?.verified ?? null;
     const snapshot = await workspace.snapshot(this.#signal, verified);
     if (snapshot.type === 'unchanged') return this.#endUnchanged(null, workspace, resources.publisher);
@@ -352,7 +360,7 @@ export class JobRun {
 
   async #publish(workspace: Workspace, resources: AttemptResources, work: FinishedWork): Promise<AttemptResult> {
     const deps = { ...resources, task: this.#job.task, workspace, signal: this.#signal };
-    return this.#withCost(await publishWork({ ...deps, reportProgress: (text) => this.#reportProgress(text) }, work));
+    return this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
   }
 
   /** Ends an attempt in which the agent changed nothing. A review follow-up still replies to the reviewers. */
@@ -365,39 +373,6 @@ export class JobRun {
     return unchangedResult(summary, this.#costUsd, source.type !== 'pull');
   }
 
-  #toUnfinishedResult(outcome: Exclude<WorkOutcome, { type: 'finished' | 'unchanged' }>): AttemptResult {
-    switch (outcome.type) {
-      case 'failed':
-        // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
-        // same.
-        return failedResult(outcome.reason, this.#costUsd, outcome.isIgnored);
-      case 'asked':
-        return {
-          ...failedResult(`the agent asks: ${outcome.question}`, this.#costUsd, true),
-          question: outcome.question,
-        };
-      case 'quota':
-        return { ...outcome, costUsd: this.#costUsd };
-      case 'interrupted':
-        return { type: 'stopped' };
-    }
-  }
-
-  #onEvent(event: ExecutorEvent): void {
-    switch (event.type) {
-      case 'progress':
-        return this.#progress.update(event.text);
-      case 'output':
-        return this.#log?.write(stripControlCharacters(event.line));
-      case 'denied':
-        return this.#reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
-      default:
-        this.#usage.record(event);
-        // Resend the progress with the new cost: the core computes the daily cost from progress reports.
-        this.#progress.resend();
-    }
-  }
-
   #createPublisher(forge: Forge): Publisher {
     return new Publisher({
       job: this.#job,
@@ -407,7 +382,7 @@ export class JobRun {
       grants: this.#grants,
       report: this.#report,
       costUsd: () => this.#costUsd,
-      models: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#usage.models])],
+      models: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#reporter.usage.models])],
       backoffMs: this.#deps.backoffMs,
       signal: this.#signal,
     });
@@ -431,16 +406,28 @@ export class JobRun {
     );
     if (result.type !== 'refused') return result;
     // The reported cause holds only a short text, so log the full error.
-    this.#writeLog(String(error));
+    this.#reporter.log(String(error));
     return this.#job.task.body.repository.type === 'github' ? refusedResult(toGitHubCause(result.why)) : result;
   }
+}
 
-  #reportProgress(text: string): void {
-    this.#writeLog(text);
-    this.#progress.update(text);
-  }
-
-  #writeLog(text: string): void {
-    this.#log?.write(`[mesh] ${stripControlCharacters(text)}`);
+function toUnfinishedResult(
+  outcome: Exclude<WorkOutcome, { type: 'finished' | 'unchanged' }>,
+  costUsd: number | null,
+): AttemptResult {
+  switch (outcome.type) {
+    case 'failed':
+      // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
+      // same.
+      return failedResult(outcome.reason, costUsd, outcome.isIgnored);
+    case 'asked':
+      return {
+        ...failedResult(`the agent asks: ${outcome.question}`, costUsd, true),
+        question: outcome.question,
+      };
+    case 'quota':
+      return { ...outcome, costUsd };
+    case 'interrupted':
+      return { type: 'stopped' };
   }
 }

@@ -69,6 +69,12 @@ export type WorkOutcome =
 /** The result of checking the agent's work: an outcome of the attempt, or a problem that prevents publishing. */
 type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
+/** Why the agent runs again after it has finished. */
+type Feedback =
+  | { readonly type: 'fix'; readonly prompt: string }
+  | { readonly type: 'review'; readonly review: Review }
+  | { readonly type: 'notes' };
+
 /**
  * Whether the work was checkpointed before the tests ran. Later changes come from the tests and are not worth saving.
  */
@@ -103,8 +109,10 @@ export class WorkLoop {
   /** True if the agent's last run changed nothing. Another run would cost as much and do the same. */
   #isStuck = false;
   #template: PullTemplate | null = null;
-  /** Whether the agent was asked to fix a problem in its work. */
-  #neededFix = false;
+  /** How often the agent was asked to fix a problem in its work. */
+  #fixCount = 0;
+  /** The latest work that could be published. It is the fallback if a later run fails. */
+  #lastFinished: FinishedOutcome | null = null;
   readonly #diskWatch: DiskSpaceMonitor;
   readonly #signal: AbortSignal;
 
@@ -146,42 +154,68 @@ export class WorkLoop {
   }
 
   /** Lets the agent fix its work, within the limits, until it can be published and its tests pass. */
-  async #fixUntilDone(summary: string | null): Promise<WorkOutcome> {
-    const { workspace, verify, notes, reportProgress } = this.#deps;
-    let finished: FinishedOutcome | null = null;
-    let isIgnored = false;
-    let [result, combinedSummary] = [await this.#commitAndTest(summary), summary];
-    for (let fixes = 1; ; fixes += 1) {
-      if (result.type === 'finished') finished = result;
-      const problem = buildFixPrompt(result);
-      const shouldGiveUp =
-        problem !== null &&
-        !notes.hasPending &&
-        (fixes > verify.maxFixes || (result.type === 'finished' && this.#isStuck));
-      isIgnored = shouldGiveUp && fixes > 1;
-      if (shouldGiveUp) break;
-      const review = problem === null && !notes.hasPending ? await this.#reviewOnce(result) : null;
-      const feedback = problem ?? (review !== null ? remarksPrompt(review.said ?? '') : notes.hasPending ? '' : null);
-      if (feedback === null || !this.#runs.canContinue) {
-        if (review !== null) this.#saveReview({ ...review, isAnswered: false });
-        break;
-      }
-      if (result.type === 'finished') await workspace.markArtifactsSince(result.commit, this.#signal);
-      this.#neededFix ||= problem !== null;
-      if (problem === null) fixes -= 1;
-      else reportProgress(`the agent is told what is wrong (${fixes} of ${verify.maxFixes})`);
-      const next = await this.#runAgent(feedback);
-      // Record the review only after the agent has run. If this PC dies earlier, the remarks are lost, and the next
-      // attempt must request a new review.
-      if (review !== null && (next.type === 'finished' || next.type === 'failed'))
-        this.#saveReview({ ...review, isAnswered: next.type === 'finished' });
-      if (next.type === 'failed') return this.#fallBack(result, finished, next.reason);
+  async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
+    let summary = firstSummary;
+    for (;;) {
+      const result = await this.#commitAndTest(summary);
+      if (result.type === 'finished') this.#lastFinished = result;
+      if (this.#shouldGiveUp(result)) return this.#conclude(result, { isIgnored: this.#fixCount > 0 });
+      const feedback = await this.#collectFeedback(result);
+      if (feedback === null) return this.#conclude(result, { isIgnored: false });
+      const next = await this.#runWithFeedback(result, feedback);
+      if (next.type === 'failed') return this.#fallBack(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-      combinedSummary = joinSummaries(combinedSummary, next.summary);
-      result = await this.#commitAndTest(combinedSummary);
+      summary = joinSummaries(summary, next.summary);
     }
+  }
+
+  /** A pending note always earns the agent another run, because it may say how to fix the problem. */
+  #shouldGiveUp(result: CheckedWork): boolean {
+    const { notes, verify } = this.#deps;
+    if (buildFixPrompt(result) === null || notes.hasPending) return false;
+    return this.#fixCount >= verify.maxFixes || (result.type === 'finished' && this.#isStuck);
+  }
+
+  /** Returns the reason for another run of the agent. Returns null if there is none, or no time or budget for it. */
+  async #collectFeedback(result: CheckedWork): Promise<Feedback | null> {
+    const { notes } = this.#deps;
+    const prompt = buildFixPrompt(result);
+    const review = prompt === null && !notes.hasPending ? await this.#reviewOnce(result) : null;
+    if (!this.#runs.canContinue) {
+      if (review !== null) this.#saveReview({ ...review, isAnswered: false });
+      return null;
+    }
+    if (prompt !== null) return { type: 'fix', prompt };
+    if (review !== null) return { type: 'review', review };
+    return notes.hasPending ? { type: 'notes' } : null;
+  }
+
+  async #runWithFeedback(result: CheckedWork, feedback: Feedback): Promise<ExecutorOutcome> {
+    const { workspace, verify, reportProgress } = this.#deps;
+    if (result.type === 'finished') await workspace.markArtifactsSince(result.commit, this.#signal);
+    switch (feedback.type) {
+      case 'notes':
+        // Every run appends the pending notes to its prompt.
+        return this.#runAgent('');
+      case 'fix':
+        this.#fixCount += 1;
+        reportProgress(`the agent is told what is wrong (${this.#fixCount} of ${verify.maxFixes})`);
+        return this.#runAgent(feedback.prompt);
+      case 'review': {
+        const outcome = await this.#runAgent(remarksPrompt(feedback.review.said ?? ''));
+        // Record the review only after the agent has run. If this PC dies earlier, the remarks are lost, and the next
+        // attempt must request a new review.
+        if (outcome.type === 'finished' || outcome.type === 'failed')
+          this.#saveReview({ ...feedback.review, isAnswered: outcome.type === 'finished' });
+        return outcome;
+      }
+    }
+  }
+
+  /** Returns the attempt's outcome once the agent gets no further run. */
+  #conclude(result: CheckedWork, { isIgnored }: { readonly isIgnored: boolean }): WorkOutcome {
     if (result.type !== 'complaint') return result;
-    const outcome = this.#fallBack(result, finished, null);
+    const outcome = this.#fallBack(result, null);
     return outcome.type === 'failed' ? { ...outcome, isIgnored } : outcome;
   }
 
@@ -212,15 +246,15 @@ export class WorkLoop {
   }
 
   /** Falls back to the result of an earlier run. Returns a failure if no run produced publishable work. */
-  #fallBack(lastResult: CheckedWork, finished: FinishedOutcome | null, runFailure: string | null): WorkOutcome {
+  #fallBack(lastResult: CheckedWork, runFailure: string | null): WorkOutcome {
     const reasons = [
       ...(lastResult.type === 'complaint' ? [describeWorkProblem(lastResult.complaint)] : []),
       ...(runFailure ? [runFailure] : []),
     ];
     const reason = reasons.join('; after it was told: ');
-    if (finished === null) return { type: 'failed', reason };
+    if (this.#lastFinished === null) return { type: 'failed', reason };
     this.#deps.reportProgress(`the agent did not fix what is wrong: ${reason}`);
-    return finished;
+    return this.#lastFinished;
   }
 
   #toUnfinishedOutcome(outcome: Exclude<ExecutorOutcome, { type: 'finished' }>): WorkOutcome {
@@ -354,7 +388,7 @@ export class WorkLoop {
     this.#isSaved = false;
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
-        specialist: this.#neededFix ? withModelAfterFailure(specialist) : specialist,
+        specialist: this.#fixCount > 0 ? withModelAfterFailure(specialist) : specialist,
         prompt: appendText(prompt, followUp === null ? acknowledgedText + pendingText : acknowledgedText),
         followUp: followUp === null ? null : appendText(followUp, pendingText),
         noteChannel: {

@@ -1,0 +1,55 @@
+import { stripControlCharacters } from '../../base/lines.ts';
+import type { AgentReport } from '../../protocol/agent.ts';
+import type { ExecutorEvent } from '../executors/executor.ts';
+import type { AttemptLog } from './attempt-log.ts';
+import { UsageReporter } from './attempt-usage.ts';
+import { ProgressThrottle } from './progress.ts';
+
+/** Routes the output of one attempt: lines to its log, progress and usage to the core. */
+export class AttemptReporter {
+  readonly usage: UsageReporter;
+  readonly #progress: ProgressThrottle;
+  #log: AttemptLog | null = null;
+
+  constructor(planReservePercent: number, report: (report: AgentReport) => void) {
+    this.usage = new UsageReporter(planReservePercent, report);
+    this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.usage.costUsd }));
+  }
+
+  /** Lines that are written before this call are dropped. */
+  attachLog(log: AttemptLog): void {
+    this.#log = log;
+  }
+
+  /** Writes a line to the log, marked as coming from the mesh and not from the agent. */
+  log(text: string): void {
+    this.#log?.write(`[mesh] ${stripControlCharacters(text)}`);
+  }
+
+  /** Shows one line of progress to users, and writes it to the log. */
+  readonly reportProgress = (text: string): void => {
+    this.log(text);
+    this.#progress.update(text);
+  };
+
+  readonly onEvent = (event: ExecutorEvent): void => {
+    switch (event.type) {
+      case 'progress':
+        return this.#progress.update(event.text);
+      case 'output':
+        return this.#log?.write(stripControlCharacters(event.line));
+      case 'denied':
+        return this.reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
+      default:
+        this.usage.record(event);
+        // Resend the progress with the new cost: the core computes the daily cost from progress reports.
+        this.#progress.resend();
+    }
+  };
+
+  close(lastLine: string): void {
+    this.#progress.close();
+    this.log(lastLine);
+    this.#log?.close();
+  }
+}

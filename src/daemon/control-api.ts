@@ -1,0 +1,43 @@
+import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
+import type { HttpApi } from '../peer/control/http/server.ts';
+import { serveControl } from '../peer/control/server.ts';
+import { socketPath } from '../peer/home/socket.ts';
+import { pageLinkRoutes } from './http-api.ts';
+import { memberRoutes } from './mesh/routes.ts';
+import { gitHubRoutes } from './requests/github.ts';
+import { createPauseSaver } from './requests/pause.ts';
+import { createDraftBuilder } from './requests/tasks.ts';
+import type { RunningPeer } from './running-peer.ts';
+import { updateRoutes } from './updater/routes.ts';
+import type { RunningWatcher } from './watching/start-watching.ts';
+
+interface ControlApiOptions {
+  readonly http: HttpApi | null;
+  readonly watcher: RunningWatcher | null;
+  readonly costs: ControlAppDeps['costs'];
+  readonly stop: (restart?: boolean) => void;
+}
+
+/** Serves the control API on the peer's Unix socket, and over TCP if `--http` is set. */
+export async function serveControlApi(
+  peer: RunningPeer,
+  { http, watcher, costs, stop }: ControlApiOptions,
+): Promise<void> {
+  const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
+  const extend: ControlAppDeps['extend'] = (app) => {
+    gitHubRoutes(context.env)(app);
+    if (!isAlone) memberRoutes(service, meshFile, rollout)(app);
+    if (rollout !== null) updateRoutes(service, rollout)(app);
+    pageLinkRoutes(http)(app);
+  };
+  const control = await serveControl(service, socketPath(home), stop, {
+    ...stubControlDeps,
+    log,
+    costs,
+    extend,
+    draft: createDraftBuilder(context, service),
+    ...(watcher && { watching: watcher, persistPause: createPauseSaver(home, log) }),
+  });
+  resources.defer(() => control.close());
+  http?.serve(control.fetch);
+}

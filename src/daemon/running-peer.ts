@@ -1,0 +1,22 @@
+import type { DisposeStack } from '../base/files/dispose-stack.ts';
+import type { ProcessContext } from '../base/process-context.ts';
+import type { Log } from '../peer/driver.ts';
+import type { Home } from '../peer/home/home.ts';
+import type { MeshFileWriter } from './mesh/mesh-file-writer.ts';
+import type { Offer } from './offer.ts';
+import type { StartOptions } from './start-options.ts';
+import type { StartedService } from './start-service.ts';
+
+/** A peer whose service has started. Its background jobs and its control API are built on this. */
+export interface RunningPeer extends StartedService {
+  readonly context: ProcessContext;
+  readonly home: Home;
+  readonly log: Log;
+  readonly options: StartOptions;
+  readonly offer: Offer;
+  readonly meshFile: MeshFileWriter;
+  /** True for `peer run`: the peer connects to no other PC and watches no repository. */
+  readonly isAlone: boolean;
+  /** Closed in reverse order when the peer stops. */
+  readonly resources: DisposeStack;
+}

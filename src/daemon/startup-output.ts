@@ -1,0 +1,95 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ChosenAgents, ExecutorChoiceFailure } from '../agents/executors/choose.ts';
+import type { ProcessContext } from '../base/process-context.ts';
+import { spawn } from '../base/supervisor.ts';
+import { checkToken, type TokenCheck } from '../github/api/access.ts';
+import type { Log } from '../peer/driver.ts';
+import type { LogFormat } from '../peer/home/choices.ts';
+import type { PeerService } from '../peer/service.ts';
+import type { Check } from './checks/finding.ts';
+import { stderrWriter } from './log/stderr-writer.ts';
+import { createInvitation } from './mesh/routes.ts';
+import { defaultColumns, type HttpApiInfo, overviewText, readyJson, readyText, type StartupOverview } from './ready.ts';
+
+import type { RunningPeer } from './running-peer.ts';
+
+/** How long the startup overview waits for GitHub's token check. */
+const gitHubWaitMs = 3_000;
+
+/** Prints the overview in the background, because it waits for GitHub. A JSON log gets only a warning about the login. */
+export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewMesh: boolean): void {
+  const { context, service, options, offer, isFirst, isAlone, log } = peer;
+  // Create a join code only for a terminal, so it never ends up in a log file.
+  const joinCode = isNewMesh && !isAlone && context.isTerminal ? createInvitation(service) : null;
+  const github = checkToken(context.env);
+  const overview = { agents: offer.chosen, github, api, first: isFirst ? { joinCode } : null };
+  if (options.logFormat === 'json') spawn('checking the login', async () => warnIfNoLogin(await github, log));
+  else spawn('printing the overview', () => printOverview(context, overview, log));
+}
+
+/** Logs the first few warnings of each check. A large set of specialists can produce hundreds. */
+export function logWarnings(checks: readonly Check[], log: Log): void {
+  for (const [name, event] of Object.entries(warningEventByCheck)) {
+    const warnings = checks.filter((check) => check.name === name && check.state === 'warning');
+    for (const { detail } of warnings.slice(0, maxWarningsPerCheck)) log('warn', event, { reason: detail });
+    const omittedCount = warnings.length - maxWarningsPerCheck;
+    if (omittedCount > 0) log('warn', event, { reason: `${omittedCount} more warnings: \`peer doctor\` lists them` });
+  }
+}
+
+const maxWarningsPerCheck = 3;
+
+/**
+ * Maps the checks whose warnings are logged to their log event. Likely typos come first. The startup overview covers
+ * the other checks.
+ */
+const warningEventByCheck: Readonly<Record<string, string>> = {
+  specialists: 'specialties',
+  'config.json': 'config',
+  sandbox: 'no-sandbox',
+  review: 'no-reviewer',
+  GitHub: 'github',
+};
+
+export function formatAgents(chosen: ChosenAgents | ExecutorChoiceFailure): string {
+  if ('reason' in chosen) return `this PC takes no work: ${chosen.reason}`;
+  const names = chosen.agents.map(({ executor }) => executor.name).join(', then ');
+  return [`agent: ${names}`, ...chosen.missing.map(({ reason }) => `missing: ${reason}`)].join('\n');
+}
+
+/** Warns if there is no valid GitHub login, because this PC then declines every GitHub task. */
+function warnIfNoLogin(token: TokenCheck, log: Log): void {
+  if (token.type === 'valid') return;
+  const cause = token.type === 'none' ? 'no login' : token.error.message;
+  const hint = 'set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
+  log('warn', 'github', {
+    reason: `this PC cannot open pull requests on GitHub: ${cause}${token.type === 'none' ? `: ${hint}` : ''}`,
+  });
+}
+
+/** Prints the ready line regardless of LOG_LEVEL, because scripts wait for it. */
+export function printReady(
+  context: ProcessContext,
+  service: PeerService,
+  format: LogFormat,
+  api: HttpApiInfo | null,
+): void {
+  if (format === 'json') return context.err(JSON.stringify(readyJson(service, api)));
+  context.err(readyText(service));
+}
+
+/** Prints the startup overview below the ready line. If GitHub is slow, a login problem is logged later instead. */
+async function printOverview(
+  context: ProcessContext,
+  { github, ...overview }: Omit<StartupOverview, 'github'> & { readonly github: Promise<TokenCheck> },
+  log: Log,
+): Promise<void> {
+  const earlyTokenCheck = await Promise.race([github, delay(gitHubWaitMs, null, { ref: false })]);
+  // Some terminals do not report their width.
+  const columns = context.screenColumns ?? (context.isTerminal ? defaultColumns : null);
+  const text = overviewText({ ...overview, github: earlyTokenCheck }, columns);
+  // Bypass redaction: the join code is a secret, but the user needs to see it.
+  if (overview.first?.joinCode) stderrWriter().writeLine(text);
+  else context.err(text);
+  if (earlyTokenCheck === null) warnIfNoLogin(await github, log);
+}
