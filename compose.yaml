@@ -39,7 +39,7 @@ services:
   general:
     <<: *peer
     command: [start, --peer, backend, --name, general, --specialties, general, --http, '0.0.0.0:8001']
-    # The HTTP API. Only this machine can reach it.
+    # The HTTP API. Only this machine can reach it, although the peer warns of the open address.
     ports: ['127.0.0.1:8001:8001']
     volumes: ['general:/data']
 

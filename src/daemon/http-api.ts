@@ -9,7 +9,6 @@ import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
 import { lanInterfaces, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
-import { isContainer } from '../sandbox/bubblewrap-failure.ts';
 import type { StartOptions } from './start-options.ts';
 
 /** Starts the HTTP API if it is enabled. Imports the server lazily, so peers without it never load the code. */
@@ -65,17 +64,10 @@ const externalInterfaces = (): NetworkInterfaces =>
 export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): string =>
   env.PEER_API_TOKEN ? 'PEER_API_TOKEN' : apiToken;
 
-/**
- * Warns if the API listens beyond loopback. A container gets only a hint: it must listen on all addresses, and its host
- * controls access.
- */
-export function warnIfApiExposed(url: string, log: Log, inContainer = isContainer()): void {
-  if (isLoopback(new URL(url).hostname)) return;
-  if (inContainer) log('info', 'http', { reason: containerHint });
-  else log('warn', 'http', { reason: noTlsWarning });
+/** Warns if the API listens beyond loopback. */
+export function warnIfApiExposed(url: string, log: Log): void {
+  if (!isLoopback(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });
 }
-
-const containerHint = 'the HTTP API has no TLS: publish its port on 127.0.0.1 only, as compose.yaml does';
 
 const noTlsWarning =
   'other PCs can reach the HTTP API, but it has no TLS, so anybody on the network path can read its token: ' +

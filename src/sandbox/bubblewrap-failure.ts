@@ -23,7 +23,7 @@ const blockingSettings = [
 ] as const;
 
 /** Docker and Podman each create one of these files in a container. */
-export const isContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
+const isContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
 const containerOptions = ['seccomp', 'apparmor', 'systempaths'].map((option) => `--security-opt ${option}=unconfined`);
 
 /** Explains why bubblewrap failed on this PC and how to fix it. */

@@ -87,7 +87,7 @@ describe('a peer', () => {
     // A peer without a terminal ignores the hang-up at the end of a session, as after `nohup`.
     next.child.kill('SIGHUP');
     expect(await peer('status').ended()).toBe(0);
-    const warning = { event: 'http', reason: expect.stringContaining('has no TLS') };
+    const warning = { event: 'http', reason: expect.stringMatching(/has no TLS.*SSH tunnel/) };
     expect(next.events()).toContainEqual(expect.objectContaining(warning));
 
     next.child.kill('SIGTERM');

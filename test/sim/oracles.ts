@@ -30,7 +30,7 @@ import { peerIdOf, type World } from './world.ts';
 /** After the first violation many others follow, but the first ones show the cause. */
 const mostFindings = 20;
 
-/** All oracles together, I1 to I21. I18 and I19 need a run without faults. */
+/** All oracles together, I1 to I22. I18 and I19 need a run without faults. */
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
