@@ -64,7 +64,8 @@ const halfYearMs = 183 * 24 * 3_600_000;
 export function formatLocalTime(timestamp: string | number, nowMs: number = Date.now()): string {
   const date = new Date(timestamp);
   const time = date.toTimeString().slice(0, 5);
-  const [day, today] = [date.toDateString(), new Date(nowMs).toDateString()];
+  const day = date.toDateString();
+  const today = new Date(nowMs).toDateString();
   if (Math.abs(date.getTime() - nowMs) > halfYearMs) return day.slice(4);
   return day === today ? time : `${day.slice(4, 10)} ${time}`;
 }

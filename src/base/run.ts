@@ -80,7 +80,8 @@ async function waitForExit(
   }, timeoutMs);
   signal?.addEventListener('abort', stop, { once: true });
   if (onOutput !== undefined) child.stdout?.on('data', onOutput);
-  const [stdout, stderr] = [collectOutput(onOutput ? null : child.stdout, stop), collectOutput(child.stderr, stop)];
+  const stdout = collectOutput(onOutput ? null : child.stdout, stop);
+  const stderr = collectOutput(child.stderr, stop);
   const { promise, resolve } = Promise.withResolvers<RunResult>();
   child.once('error', (error) => resolve(spawnFailure(error)));
   child.once('close', (exitCode, killedBy) => {

@@ -13,7 +13,8 @@ export const widthOf = (text: string): number => (isSingleWidth(text) ? text.len
 /** Returns the longest prefix that fits in `width` columns. Never splits a grapheme. */
 function takeColumns(text: string, width: number): string {
   if (isSingleWidth(text)) return text.slice(0, Math.max(0, width));
-  let [end, usedColumns] = [0, 0];
+  let end = 0;
+  let usedColumns = 0;
   for (const { segment, index } of graphemesOf(text)) {
     usedColumns += widthOf(segment);
     if (usedColumns > width) break;

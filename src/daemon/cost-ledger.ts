@@ -54,7 +54,8 @@ export async function openCostLedger(
   let savedText = (await tryReadFile(path)) ?? '';
   let ledger = parseLedger(savedText);
   const refresh = (): readonly CostRow[] => {
-    const [tasks, nowMs] = [tasksJson(service.view()), now()];
+    const tasks = tasksJson(service.view());
+    const nowMs = now();
     ledger = updateLedger(ledger, endedCosts(tasks), nowMs);
     return runningCosts(tasks, nowMs);
   };
@@ -81,7 +82,8 @@ export async function openCostLedger(
 }
 
 function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRow[], nowMs: number): Ledger {
-  const [tasksRetainedFrom, firstDay] = [nowMs - defaultTiming.keepFinishedMs, dayText(nowMs - retentionMs)];
+  const tasksRetainedFrom = nowMs - defaultTiming.keepFinishedMs;
+  const firstDay = dayText(nowMs - retentionMs);
   return {
     // Never move backwards: with a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(seenAt, nowMs),

@@ -26,7 +26,8 @@ export function createShutdown(
   stopped: PromiseWithResolvers<boolean>,
   log: Log,
 ): ShutdownControls {
-  let [isStopping, shouldRestart] = [false, true];
+  let isStopping = false;
+  let shouldRestart = true;
   const errors: unknown[] = [];
   const settle = (): void =>
     shouldRestart && errors.length > 0 ? stopped.reject(errors[0]) : stopped.resolve(shouldRestart);

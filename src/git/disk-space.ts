@@ -36,7 +36,8 @@ const checkoutSizeFactor = 2;
 
 /** @throws WorkspaceError `no-space` if the disk has no room for a clone of the repository. */
 export async function checkSpace(folder: string, historyBytes: number, freeBytes: FreeBytes): Promise<void> {
-  const [free, needed] = [await freeBytes(folder), Math.max(minFreeBytesToStart, checkoutSizeFactor * historyBytes)];
+  const free = await freeBytes(folder);
+  const needed = Math.max(minFreeBytesToStart, checkoutSizeFactor * historyBytes);
   if (free >= needed) return;
   const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / gib).toFixed(1));
   throw new WorkspaceError(

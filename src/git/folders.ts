@@ -72,7 +72,8 @@ export async function withFilesMovedAside<T>(
   const moved: (readonly [from: string, to: string])[] = [];
   try {
     for (const [i, path] of paths.entries()) {
-      const [from, to] = [join(clone, path), join(folder, String(i))];
+      const from = join(clone, path);
+      const to = join(folder, String(i));
       if ((await lstat(from).catch(() => null)) === null || !(await isInside(clone, dirname(from)))) continue;
       await rename(from, to);
       moved.push([from, to]);

@@ -292,7 +292,8 @@ const maxPacks = 50;
  */
 async function repackIfNeeded(gitDir: string, signal: AbortSignal): Promise<void> {
   const objects = join(gitDir, 'objects');
-  const [loose, packs] = [await readdirOrEmpty(join(objects, '17')), await readdirOrEmpty(join(objects, 'pack'))];
+  const loose = await readdirOrEmpty(join(objects, '17'));
+  const packs = await readdirOrEmpty(join(objects, 'pack'));
   const isWithinLimits =
     loose.length <= maxLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= maxPacks;
   if (isWithinLimits) return;

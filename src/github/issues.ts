@@ -205,7 +205,8 @@ const formatCommentCount = (comments: number): string => (comments === 1 ? '1 co
  * can edit it.
  */
 function isBeforeTrigger({ id, created_at, updated_at }: Comment, { at, comment }: Trigger): boolean {
-  const [created, updated] = [Date.parse(created_at), Date.parse(updated_at)];
+  const created = Date.parse(created_at);
+  const updated = Date.parse(updated_at);
   return id === comment || (created <= at && (updated === created || updated < at));
 }
 

@@ -65,8 +65,22 @@ async function filterExisting(paths: readonly string[]): Promise<readonly string
  * Credential paths that are never suggested for allowPaths: the output that names them may come from untrusted code.
  */
 const credentialPaths = [
-  ...['.ssh', '.gnupg', '.netrc', '.git-credentials', '.config/gh', '.npmrc', '.pypirc', '.docker'],
-  ...['.aws', '.azure', '.kube', '.config/gcloud', '.claude', '.claude.json', '.codex', '.issue-mesh'],
+  '.ssh',
+  '.gnupg',
+  '.netrc',
+  '.git-credentials',
+  '.config/gh',
+  '.npmrc',
+  '.pypirc',
+  '.docker',
+  '.aws',
+  '.azure',
+  '.kube',
+  '.config/gcloud',
+  '.claude',
+  '.claude.json',
+  '.codex',
+  '.issue-mesh',
 ];
 
 /** Extracts the paths under `folder` that a line of output mentions. */

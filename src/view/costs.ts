@@ -106,7 +106,8 @@ export function mergeByMaximum(storedRows: readonly CostRow[], currentRows: read
   const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));
   const days = new Set([...(storedByDay?.keys() ?? []), ...(currentByDay?.keys() ?? [])]);
   return [...days].toSorted().flatMap((day) => {
-    const [stored, current] = [storedByDay?.get(day) ?? [], currentByDay?.get(day) ?? []];
+    const stored = storedByDay?.get(day) ?? [];
+    const current = currentByDay?.get(day) ?? [];
     return countRuns(current) >= countRuns(stored) ? current : stored;
   });
 }

@@ -112,7 +112,8 @@ function groupOf(
 const byId = (a: TaskJson, b: TaskJson): number => (a.id < b.id ? -1 : 1);
 
 function byLatestChange(a: TaskJson, b: TaskJson): number {
-  const [left, right] = [changedAt(a), changedAt(b)];
+  const left = changedAt(a);
+  const right = changedAt(b);
   return left > right ? -1 : left < right ? 1 : byId(a, b);
 }
 

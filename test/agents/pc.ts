@@ -119,7 +119,9 @@ class Pc {
 
   runner(worker: Worker, changes: Partial<AgentRunnerOptions> = {}): Runner {
     const runner = new Runner({
-      ...{ home: this.home, host: thisHost, files: new CheckpointFolderFiles(this.checkpoints) },
+      home: this.home,
+      host: thisHost,
+      files: new CheckpointFolderFiles(this.checkpoints),
       executor: typeof worker === 'string' ? new CommandExecutor(worker) : worker,
       forgeFor: () => this.forge,
       ...this.#defaults,
@@ -134,7 +136,9 @@ class Pc {
     const reports = new Reports();
     agents.start(job, reports.take);
     return {
-      ...{ agents, reports, job },
+      agents,
+      reports,
+      job,
       published: async () => {
         const steps = this.forge.opensPullRequests ? (['push', 'open'] as const) : (['push'] as const);
         for (const [i, step] of steps.entries()) {

@@ -49,8 +49,10 @@ describe('peer adopt', () => {
     expect(world.stderr[0]).toContain('--yes');
     expect(await world.run(['adopt', short, '--yes', '--json'])).toBe(0);
     expect(JSON.parse(world.stdout[0] ?? '')).toEqual({
-      ...{ id, title: 'Fix the greeting' },
-      ...{ result: 'adopted', givenUp: [beta] },
+      id,
+      title: 'Fix the greeting',
+      result: 'adopted',
+      givenUp: [beta],
     });
   });
 

@@ -8,15 +8,13 @@ import { FakeService } from '../peer/control/fake-service.ts';
 import { World } from './world.ts';
 
 const row = (day: string, costUsd: number | null, agent: string, runs = 1): CostRow => ({
-  ...{
-    day,
-    costUsd,
-    agent,
-    runs,
-    repository: 'acme/shop',
-    peer: 'p1' as PeerId,
-    unpriced: costUsd === null ? runs : 0,
-  },
+  day,
+  costUsd,
+  agent,
+  runs,
+  repository: 'acme/shop',
+  peer: 'p1' as PeerId,
+  unpriced: costUsd === null ? runs : 0,
 });
 const rows = [
   row('2026-03-02', 4, 'claude-code', 3),

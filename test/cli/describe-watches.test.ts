@@ -7,7 +7,13 @@ import { alpha, beta } from '../peer/control/fake-service.ts';
 const at = '2026-03-04T05:00:00.000Z';
 const now = Date.parse(at) + 30_000;
 const watch = (changes: Partial<WatchJson>): WatchJson => ({
-  ...{ repository: 'acme/widgets', label: 'peer', since: at, bots: [], budgetUsd: null, poller: null, here: null },
+  repository: 'acme/widgets',
+  label: 'peer',
+  since: at,
+  bots: [],
+  budgetUsd: null,
+  poller: null,
+  here: null,
   ...changes,
 });
 

@@ -17,7 +17,12 @@ const source: Draft['source'] = { type: 'issue', number: 7, url: issueUrl, autho
 const prompt = makeView('a prompt');
 const { number, url: pullUrl } = pullRequest;
 const followUpSource: Draft['source'] = {
-  ...{ type: 'pull', number, url: pullUrl, branch: 'peer/issue-8', why: 'checks', threads: [] },
+  type: 'pull',
+  number,
+  url: pullUrl,
+  branch: 'peer/issue-8',
+  why: 'checks',
+  threads: [],
 };
 const followUp = makeView('more work', {}, { key: 'github:acme/shop!9:checks:1' as TaskKey, source: followUpSource });
 const world = new World();

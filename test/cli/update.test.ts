@@ -31,7 +31,8 @@ const registry: Answer = async ({ url = '', headers }, response) => {
   if (url !== '/sample') return void response.writeHead(404).end('{}');
   const integrity = `sha512-${createHash('sha512').update(packed).digest('base64')}`;
   const version = (number: string) => ({
-    ...{ name: 'sample', version: number },
+    name: 'sample',
+    version: number,
     dist: { integrity, tarball: `http://${headers.host}/sample-${number}.tgz` },
   });
   const versions = { '1.0.0': version('1.0.0'), '1.1.0': version('1.1.0') };

@@ -98,8 +98,13 @@ it('takes a few kilobytes for a year', async () => {
 
 it('the book of a busy year opens whole', async () => {
   const rows = Array.from({ length: 10 * 366 }, (_, index) => ({
-    ...{ day: new Date(start - Math.floor(index / 10) * dayMs).toISOString().slice(0, 10), peer: beta, agent: 'codex' },
-    ...{ repository: `acme/${index % 10}`, costUsd: ((index * 7_919) % 5_000) / 1_000, runs: 1, unpriced: 0 },
+    day: new Date(start - Math.floor(index / 10) * dayMs).toISOString().slice(0, 10),
+    peer: beta,
+    agent: 'codex',
+    repository: `acme/${index % 10}`,
+    costUsd: ((index * 7_919) % 5_000) / 1_000,
+    runs: 1,
+    unpriced: 0,
   }));
   const packed = brotliCompressSync(JSON.stringify({ seenAt: start, gaps: [], rows }));
   await writeFile(join(folder, 'costs'), packed.toString('base64'));

@@ -13,7 +13,10 @@ it.each<[string, string, object]>([
     {
       task,
       story: {
-        ...{ at: 1, by: peer, event: 'assigned', detail: 'attempt 1 to alpha; alpha bid 0.85' },
+        at: 1,
+        by: peer,
+        event: 'assigned',
+        detail: 'attempt 1 to alpha; alpha bid 0.85',
         declined: [{ why: { code: 'draining' }, until: null, count: 1, names: ['beta'] }],
       },
     },

@@ -99,7 +99,8 @@ test('the comment says what failed on the open pull request, until somebody has 
     'Fix it',
     { state: phaseOf({ name: 'done', result: { branch, commit: null, pullRequest } }), pull },
     {
-      ...{ key: 'github:acme/widgets#7' as TaskKey, repository },
+      key: 'github:acme/widgets#7' as TaskKey,
+      repository,
       source: { type: 'issue', number: 7, url: 'u', author: 'ada', labels: [] },
     },
   );
@@ -107,7 +108,8 @@ test('the comment says what failed on the open pull request, until somebody has 
     'Resolve the conflicts of #12: Fix it',
     { state: phaseOf({ name: 'failed', reason: 'the agent left conflicts in `a.txt`' }) },
     {
-      ...{ key: `github:acme/widgets!12:conflict:${head}` as TaskKey, repository },
+      key: `github:acme/widgets!12:conflict:${head}` as TaskKey,
+      repository,
       source: { type: 'pull', number: 12, url: pullRequest.url, branch, why: 'conflict', threads: [] },
     },
   );

@@ -151,7 +151,8 @@ async function whatLasts(peer: PeerProcess) {
     return [task.id, hasEnded(task) ? { ...task, events } : asked] as const;
   });
   return {
-    ...{ id, mesh },
+    id,
+    mesh,
     tasks: Object.fromEntries(lasting),
     watches: watches.map(({ poller, here, ...watch }) => watch),
   };

@@ -56,7 +56,8 @@ const timeText = (at: number): string => new Date(at).toISOString().replace(/\.\
 /** Somebody has put the label `peer` on the issue just now, or at another time by GitHub's clock. */
 export const labeled = (issue: number, by: string, at = Date.now()): object => ({
   ...changed(issue, by, at),
-  ...{ action: 'labeled', label: { ...examples['issues labeled'].label, name: 'peer' } },
+  action: 'labeled',
+  label: { ...examples['issues labeled'].label, name: 'peer' },
 });
 
 /** Somebody has closed the issue. */

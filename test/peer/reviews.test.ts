@@ -33,10 +33,23 @@ interface Pc {
 }
 
 const viewOf = ({ name, running = 0, executor = 'codex' }: Omit<Pc, 'give'>): PeerView => ({
-  ...{ self: false, connected: true, lastSeenMs: 0, spentTodayUsd: null },
+  self: false,
+  connected: true,
+  lastSeenMs: 0,
+  spentTodayUsd: null,
   advert: {
-    ...{ peer: name as PeerId, name, incarnation: 1, seq: 1, specialties: [], capacity: 1, running, executor },
-    ...{ unavailable: null, version: '1.0.0', sentAt: wallMs(1), addresses: [] },
+    peer: name as PeerId,
+    name,
+    incarnation: 1,
+    seq: 1,
+    specialties: [],
+    capacity: 1,
+    running,
+    executor,
+    unavailable: null,
+    version: '1.0.0',
+    sentAt: wallMs(1),
+    addresses: [],
   },
 });
 

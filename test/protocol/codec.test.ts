@@ -197,15 +197,23 @@ describe('a hello', () => {
 
   it('of another protocol says who its sender is, whatever else has changed', () => {
     const changed = {
-      ...{ protocol: 7, highestProtocol: 9, role: 'archive', tasks: 2n ** 60n },
+      protocol: 7,
+      highestProtocol: 9,
+      role: 'archive',
+      tasks: 2n ** 60n,
       advert: { name: 'laptop', version: '4.1.0', polls: ['0123456789abcdef'], peer: { key: 1 }, capacity: 'plenty' },
     };
     expect(decodeHello(encodeCbor(changed), now)).toEqual({
       ok: false,
       reason: 'laptop (version 4.1.0) speaks protocols 7 to 9, this PC protocol 1: update issue-mesh on this PC',
       other: {
-        ...{ lowest: 7, highest: 9, role: 'archive', givesWay: true },
-        ...{ name: 'laptop', version: '4.1.0', polls: ['0123456789abcdef'] },
+        lowest: 7,
+        highest: 9,
+        role: 'archive',
+        givesWay: true,
+        name: 'laptop',
+        version: '4.1.0',
+        polls: ['0123456789abcdef'],
       },
     });
   });

@@ -128,7 +128,12 @@ export const watchEntry: WatchEntry = {
 const note: Note = { key: 'comment-7', by: 'ann', at: wallMs(1_000), text: 'Look in index.html.' };
 
 const pullFacts: PullRequestStatus = {
-  ...{ repository: watchEntry.key, number: 12, state: 'open', checks: 'passed', review: 'approved', at: wallMs(1_000) },
+  repository: watchEntry.key,
+  number: 12,
+  state: 'open',
+  checks: 'passed',
+  review: 'approved',
+  at: wallMs(1_000),
   isStopped: false,
   head: commit,
 };

@@ -23,10 +23,19 @@ const task = signTask(
 );
 
 const peer = (at: number, name: string, change: PeerChange): Observation => ({
-  ...{ at, peer: name, type: 'peer', change, leases: 0 },
+  at,
+  peer: name,
+  type: 'peer',
+  change,
+  leases: 0,
 });
 const cut = (at: number, peers: readonly string[], kind = 'cut'): Observation => ({
-  ...{ at, type: 'cut', id: 1, kind, peers, others: names.filter((name) => !peers.includes(name)) },
+  at,
+  type: 'cut',
+  id: 1,
+  kind,
+  peers,
+  others: names.filter((name) => !peers.includes(name)),
 });
 const healed = (at: number): Observation => ({ at, type: 'healed', id: 1 });
 const starts = (at: number, name: string, attempt: number): Observation => {
@@ -44,7 +53,11 @@ const starts = (at: number, name: string, attempt: number): Observation => {
   };
 };
 const ends = (at: number, name: string, how: string): Observation => ({
-  ...{ at, peer: name, type: 'agent-ended', run: runIdOf(task.id, 1), how },
+  at,
+  peer: name,
+  type: 'agent-ended',
+  run: runIdOf(task.id, 1),
+  how,
 });
 
 /**
@@ -106,7 +119,9 @@ describe('a failover', () => {
 
   it('is judged by the electors of the last generation', () => {
     const generation: Generation = {
-      ...{ number: 1, id: '1'.repeat(16) as GenerationId, forced: false },
+      number: 1,
+      id: '1'.repeat(16) as GenerationId,
+      forced: false,
       electorate: ['dan', 'eva', 'cid'].map(peerIdOf),
     };
     const moved: Observation = { at: 5_000, peer: 'dan', type: 'generation', task: task.id, generation };

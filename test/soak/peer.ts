@@ -62,7 +62,13 @@ const end = (error: unknown): void => {
 const home = await openHome({ PEER_HOME: options.home });
 const { identity, store, restored } = await openPeerState(home, (_, event, facts) => console.error(event, facts));
 const service = await startPeer({
-  ...{ identity, store, restored, role: 'peer', name: options.name, version: '0.0.0', host: 'soak' as HostId },
+  identity,
+  store,
+  restored,
+  role: 'peer',
+  name: options.name,
+  version: '0.0.0',
+  host: 'soak' as HostId,
   mesh: { name: 'year' },
   specialties: ['general'],
   capacity: atOnce,

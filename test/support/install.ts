@@ -37,7 +37,9 @@ export function emptyMachine(folder: string, node: string): NodeJS.ProcessEnv {
   return {
     HOME: home,
     PATH: [dirname(node), '/usr/bin', '/bin'].join(delimiter),
-    ...{ npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' },
+    npm_config_prefer_offline: 'true',
+    npm_config_audit: 'false',
+    npm_config_fund: 'false',
     ...(npm_config_cache && { npm_config_cache }),
     ...(npm_config_globalconfig && { npm_config_globalconfig }),
     ...(NODE_EXTRA_CA_CERTS && { NODE_EXTRA_CA_CERTS }),

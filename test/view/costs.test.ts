@@ -6,12 +6,27 @@ import type { TaskJson } from '../../src/view/task-json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 
 const attempt = (endedAt: string | null, costUsd: number | null, more: Partial<TaskJson['attempts'][number]> = {}) => ({
-  ...{ number: 1, worker: 'desktop' as PeerId, startedAt: '2026-03-01T00:00:00.000Z', outcome: 'failed' },
-  ...{ reason: null, keptIn: null, agent: 'codex', checkpoints: [], endedAt, costUsd, ...more },
+  number: 1,
+  worker: 'desktop' as PeerId,
+  startedAt: '2026-03-01T00:00:00.000Z',
+  outcome: 'failed',
+  reason: null,
+  keptIn: null,
+  agent: 'codex',
+  checkpoints: [],
+  endedAt,
+  costUsd,
+  ...more,
 });
 const task = (...attempts: TaskJson['attempts']): TaskJson => ({ ...taskJson(makeView('a')), attempts });
 const row = (day: string, runs: number, costUsd: number | null = runs): CostRow => ({
-  ...{ day, runs, costUsd, repository: 'acme/shop', peer: null, agent: null, unpriced: 0 },
+  day,
+  runs,
+  costUsd,
+  repository: 'acme/shop',
+  peer: null,
+  agent: null,
+  unpriced: 0,
 });
 
 it('an attempt counts for the day on which it ended, also one that failed or was lost', () => {

@@ -13,7 +13,9 @@ const nowMs = Date.parse('2026-03-04T12:00:00Z');
 const at = (hour: number): string => `2026-03-04T0${hour}:00:00.000Z`;
 const task = (title: string, hour: number, more: Partial<TaskJson> = {}): TaskJson => ({
   ...taskJson(makeView(title)),
-  ...{ createdAt: at(hour), repository: 'acme/widgets', ...more },
+  createdAt: at(hour),
+  repository: 'acme/widgets',
+  ...more,
 });
 
 type Pull = NonNullable<NonNullable<TaskJson['result']>['pullRequest']>;
@@ -44,7 +46,8 @@ it('a pull request is to be reviewed until it is merged or closed', () => {
 it('a branch without a pull request is to be reviewed until a person has merged or deleted it', () => {
   const branch = (title: string, more: Partial<NonNullable<TaskJson['result']>> = {}): TaskJson =>
     task(title, 1, {
-      ...{ state: 'done', result: { branch: 'peer/x', commit: null, pullRequest: null, verified: null, ...more } },
+      state: 'done',
+      result: { branch: 'peer/x', commit: null, pullRequest: null, verified: null, ...more },
     });
   const [open, merged] = [branch('open'), branch('merged', { branchState: 'merged' })];
   const deleted = branch('deleted', { branchState: 'deleted', verified: false });
@@ -157,8 +160,16 @@ it('says what happened to a pull request on GitHub', () => {
 
 it('names an attempt by the number that `peer logs --attempt` takes', () => {
   const attempt = (number: number, outcome: string | null) => ({
-    ...{ number, outcome, worker: 'w' as TaskJson['submitter'], startedAt: at(1), reason: null, keptIn: null },
-    ...{ endedAt: outcome === null ? null : at(1), costUsd: null, agent: null, checkpoints: [] },
+    number,
+    outcome,
+    worker: 'w' as TaskJson['submitter'],
+    startedAt: at(1),
+    reason: null,
+    keptIn: null,
+    endedAt: outcome === null ? null : at(1),
+    costUsd: null,
+    agent: null,
+    checkpoints: [],
   });
   const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
   expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 4']);

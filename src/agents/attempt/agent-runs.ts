@@ -74,7 +74,8 @@ export class AgentRuns {
       isInPlace: sandbox.isInPlace === true,
       processTag: this.createProcessTag(),
     };
-    const [clock, startedAt] = [new AwakeClock(), performance.now()];
+    const clock = new AwakeClock();
+    const startedAt = performance.now();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
     try {
       return await executor.run(context, (event) => {

@@ -141,7 +141,8 @@ async function readTimestamps(log: string, offset: number, piece: Buffer): Promi
     0,
     stamps.findLastIndex(({ from }) => from <= 0),
   );
-  let [line, position] = [0, 0];
+  let line = 0;
+  let position = 0;
   return stamps
     .slice(startIndex, startIndex + Limits.logTimes)
     .filter(({ from }) => from < piece.length)

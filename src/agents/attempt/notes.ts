@@ -79,7 +79,8 @@ export class Notes implements NoteChannel {
    * pending notes.
    */
   take(): { readonly acknowledgedKeys: string; readonly news: string } {
-    const [known, news] = [this.text, formatNotes(this.#task, this.#pending)];
+    const known = this.text;
+    const news = formatNotes(this.#task, this.#pending);
     for (const { key } of this.#pending) this.acknowledge(key);
     return { acknowledgedKeys: known, news };
   }

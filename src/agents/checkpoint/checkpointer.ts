@@ -110,7 +110,8 @@ export class Checkpointer {
       );
       if (progress !== null) await this.#store(progress, finished).finally(progress.discard);
     } catch (error) {
-      [this.latest, this.#lastContent] = [null, null];
+      this.latest = null;
+      this.#lastContent = null;
       log(`no checkpoint: ${messageOf(error)}`);
     }
   }

@@ -61,7 +61,8 @@ export class CommandExecutor implements Executor {
 /** Prepares the user's command line to run in the clone, with the variables that describe the task. */
 export async function prepareShellCommand(line: string, context: ExecutorContext, stdin: string) {
   const { folder, sessionDir, cwd, processTag, confine } = context;
-  const [taskFile, tmp] = [join(folder, 'task.json'), join(folder, 'tmp')];
+  const taskFile = join(folder, 'task.json');
+  const tmp = join(folder, 'tmp');
   await mkdir(tmp, { recursive: true });
   await writeFreshFile(taskFile, JSON.stringify(buildTaskFile(context), null, 2));
   const env = { ...agentEnvironment(tmp), ...taskVariables(taskFile, sessionDir) };
@@ -123,7 +124,8 @@ function outcomeOf(exit: LimitedExit, limits: RunLimits, tail: readonly string[]
  * few words.
  */
 function formatFailureReason(tail: readonly string[], exitDescription: string): string {
-  const [lastLine, earlierLines] = [tail.at(-1), tail.slice(0, -1)];
+  const lastLine = tail.at(-1);
+  const earlierLines = tail.slice(0, -1);
   if (lastLine === undefined) return `the command ended with ${exitDescription}, without any output`;
   return `${lastLine} (${exitDescription})${earlierLines.length === 0 ? '' : `; its output before that: ${earlierLines.join(' | ')}`}`;
 }

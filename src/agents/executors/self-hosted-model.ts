@@ -39,7 +39,10 @@ export const isFreeModel = (selfHosted: SelfHostedModel | null, prices: PriceLis
   selfHosted !== null && !prices.hasPrice(selfHosted.name) && isLocalHost(new URL(selfHosted.url).hostname);
 
 const localAddressRanges: ReadonlySet<string> = new Set([
-  ...['loopback', 'private', 'uniqueLocal', 'linkLocal'],
+  'loopback',
+  'private',
+  'uniqueLocal',
+  'linkLocal',
   // Private networks such as Tailscale use this range.
   'carrierGradeNat',
 ]);

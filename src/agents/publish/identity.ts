@@ -18,7 +18,8 @@ export async function readGitIdentity(
 ): Promise<GitIdentity> {
   const cwd = repository.type === 'path' ? repository.path : '/';
   const settings = await readUserSettings(cwd);
-  const [name, email] = [settings.get('user.name') ?? '', settings.get('user.email') ?? ''];
+  const name = settings.get('user.name') ?? '';
+  const email = settings.get('user.email') ?? '';
   if (name === '' || email === '') return meshIdentity;
   const identity = { name, email, ...(settingFor(repository, signOff) === true && { signsOff: true as const }) };
   if (!/^(?:true|yes|on|1)$/i.test(settings.get('commit.gpgsign') ?? 'no')) return identity;

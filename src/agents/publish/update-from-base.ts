@@ -34,7 +34,8 @@ export async function updateFromBase(
   const mergeBase = baseTip === null ? null : await gitOutputOrNull(['merge-base', commit, baseTip], options);
   if (baseTip === null || mergeBase === null || mergeBase === baseTip) return null;
   const scratch = await mkdtemp(join(dirname(publishDir), 'merge-'));
-  const [from, to] = [commitIdSchema.parse(mergeBase), commitIdSchema.parse(baseTip)];
+  const from = commitIdSchema.parse(mergeBase);
+  const to = commitIdSchema.parse(baseTip);
   const tree = await applyChanges({ publishDir, scratch, signal }, commit, from, to).finally(() =>
     removeFolder(scratch),
   );

@@ -70,7 +70,8 @@ async function runReview(
     const { blob, base, commit } = request.work;
     const file = await files.fetch(task.id, blob, [from], signal);
     await fetchCommit(mirrorDir, remote, base, signal);
-    const [gitDir, scratch] = [join(root, 'saved.git'), join(root, 'scratch')];
+    const gitDir = join(root, 'saved.git');
+    const scratch = join(root, 'scratch');
     await mkdir(scratch);
     await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
     const copy = await createDisposableClone({

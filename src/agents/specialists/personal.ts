@@ -70,10 +70,8 @@ export async function readPersonalConfig(
 ): Promise<PersonalConfig> {
   if (requestedItems.length === 0) return emptyPersonalConfig;
   const home = env.HOME || homedir();
-  const [claudeDir, codexDir] = [
-    env.CLAUDE_CONFIG_DIR || join(home, '.claude'),
-    env.CODEX_HOME || join(home, '.codex'),
-  ];
+  const claudeDir = env.CLAUDE_CONFIG_DIR || join(home, '.claude');
+  const codexDir = env.CODEX_HOME || join(home, '.codex');
   const inPreferredOrder = <T>(claudeValue: T, codexValue: T): readonly T[] =>
     agent === 'codex' ? [codexValue, claudeValue] : [claudeValue, codexValue];
   const files = requestedItems.includes('instructions')

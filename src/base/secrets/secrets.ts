@@ -20,8 +20,23 @@ const minPartialLengthInFile = 24;
  * branch or file.
  */
 const identifierFields = new Set([
-  ...['owner', 'repo', 'repository', 'fork', 'watch', 'branch', 'base', 'head', 'head_repo', 'ref'],
-  ...['key', 'keys', 'labels', 'model', 'url', 'baseUrl', 'keptIn'],
+  'owner',
+  'repo',
+  'repository',
+  'fork',
+  'watch',
+  'branch',
+  'base',
+  'head',
+  'head_repo',
+  'ref',
+  'key',
+  'keys',
+  'labels',
+  'model',
+  'url',
+  'baseUrl',
+  'keptIn',
 ]);
 
 /** A registry of secrets that must not leave this PC, each named after its source. Finds and redacts them in text. */

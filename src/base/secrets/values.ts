@@ -87,6 +87,7 @@ export function encodingsOf(text: string): readonly string[] {
 export const base64Variants = (bytes: Uint8Array): readonly string[] =>
   [0, 1, 2].flatMap((alignment) => {
     const padded = Buffer.concat([Buffer.alloc(alignment), bytes]);
-    const [start, end] = [Math.ceil((alignment * 8) / 6), Math.floor((padded.length * 8) / 6)];
+    const start = Math.ceil((alignment * 8) / 6);
+    const end = Math.floor((padded.length * 8) / 6);
     return [padded.toString('base64'), padded.toString('base64url')].map((text) => text.slice(start, end));
   });

@@ -9,13 +9,22 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * which only Claude Code reads.
  */
 const tokenVariables: readonly string[] = [
-  ...['GH_TOKEN', 'GITHUB_TOKEN', 'GITHUB_APP_ID'],
-  ...['ANTHROPIC_API_KEY', 'ANTHROPIC_AUTH_TOKEN', 'CODEX_API_KEY', 'OPENAI_API_KEY'],
-  ...['PEER_MESH_KEY', 'PEER_API_TOKEN'],
+  'GH_TOKEN',
+  'GITHUB_TOKEN',
+  'GITHUB_APP_ID',
+  'ANTHROPIC_API_KEY',
+  'ANTHROPIC_AUTH_TOKEN',
+  'CODEX_API_KEY',
+  'OPENAI_API_KEY',
+  'PEER_MESH_KEY',
+  'PEER_API_TOKEN',
 ];
 const secretVariables: readonly string[] = [...tokenVariables, 'GITHUB_WEBHOOK_SECRET'];
 const urlVariables: readonly string[] = [
-  ...['GITHUB_API_URL', 'GITHUB_SERVER_URL', 'ANTHROPIC_BASE_URL', 'OPENAI_BASE_URL'],
+  'GITHUB_API_URL',
+  'GITHUB_SERVER_URL',
+  'ANTHROPIC_BASE_URL',
+  'OPENAI_BASE_URL',
 ];
 const pathVariables: readonly string[] = ['GITHUB_APP_PRIVATE_KEY_FILE', 'CLAUDE_CODE_PATH', 'CODEX_PATH'];
 

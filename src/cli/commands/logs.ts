@@ -73,6 +73,7 @@ class LogLinePrinter {
 
   end(): void {
     if (this.#partialLine !== '') this.#context.out(this.#timePrefix + sanitizeLine(this.#partialLine));
-    [this.#partialLine, this.#timePrefix] = ['', ''];
+    this.#partialLine = '';
+    this.#timePrefix = '';
   }
 }

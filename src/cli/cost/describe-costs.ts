@@ -53,7 +53,8 @@ const unpricedText = (runs: number): string =>
 
 /** Draws a bar for each day or month. If no run has a price, the bars show the number of runs. */
 function formatChart(rows: readonly CostRow[], from: string, to: string, columns: number | null): string {
-  const [start, end] = [Date.parse(from), Date.parse(to)];
+  const start = Date.parse(from);
+  const end = Date.parse(to);
   const days = Array.from({ length: Math.round((end - start) / dayMs) + 1 }, (_, index) =>
     new Date(start + index * dayMs).toISOString().slice(0, 10),
   );

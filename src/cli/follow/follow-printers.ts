@@ -54,7 +54,9 @@ const byTime = (a: TimedLine, b: TimedLine): number => Date.parse(a.at) - Date.p
 
 export function createTextPrinter(context: Context): TaskPrinter {
   const isNew = createFirstSeenFilter();
-  let [followedId, lastStatusText, lastPrintedMs] = ['', '', 0];
+  let followedId = '';
+  let lastStatusText = '';
+  let lastPrintedMs = 0;
 
   /** Returns a line with the wait reason or the agent's progress, if that changed since the last call. */
   const statusLines = (task: TaskJson, nameOf: PeerNameLookup): readonly TimedLine[] => {
@@ -74,7 +76,8 @@ export function createTextPrinter(context: Context): TaskPrinter {
   return (task, nameOf) => {
     if (followedId !== task.id) {
       if (followedId !== '') context.out(`this is a duplicate of task ${task.id.slice(0, 8)}, which continues`);
-      [followedId, lastPrintedMs] = [task.id, 0];
+      followedId = task.id;
+      lastPrintedMs = 0;
     }
     const newLines = task.history.flatMap((entry): readonly TimedLine[] => {
       const text = isNew(task, entry) && !isCurrentStall(entry, task) ? eventText(entry, task, nameOf) : null;

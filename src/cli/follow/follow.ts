@@ -47,7 +47,8 @@ async function printUntilEnded(
     let notFoundError: CliError | null = null;
     try {
       for await (const { task, nameOf, peers } of watchTask(client, id)) {
-        [disconnectedAt, isOnlyPeer] = [null, peers === 1];
+        disconnectedAt = null;
+        isOnlyPeer = peers === 1;
         await check(task);
         print(task, nameOf);
         if (isEnded(task)) return task;
@@ -81,7 +82,8 @@ async function* watchTask(client: ControlClient, id: string): AsyncGenerator<Tas
       if (event.data.id === id) yield { task: event.data, nameOf, peers };
     } else if (reachabilityEvents.includes(event.name)) {
       const mesh = await client.peers();
-      [nameOf, peers] = [createNameLookup(mesh), mesh.peers.length];
+      nameOf = createNameLookup(mesh);
+      peers = mesh.peers.length;
       // The fetch also covers everything that happened before the stream opened.
       yield { task: await client.task(id), nameOf, peers };
     }

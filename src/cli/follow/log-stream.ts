@@ -36,7 +36,10 @@ export class LogStream {
   #hasEnded = false;
 
   constructor(context: Context, client: ControlClient, request: LogRequest) {
-    [this.#context, this.#client, this.#request, this.#attempt] = [context, client, request, request.attempt];
+    this.#context = context;
+    this.#client = client;
+    this.#request = request;
+    this.#attempt = request.attempt;
   }
 
   /**
@@ -52,8 +55,10 @@ export class LogStream {
       if ('unavailable' in chunk) {
         await this.#onUnavailable(chunk.unavailable);
       } else {
-        [this.#attempt, this.#offset] = [chunk.attempt, chunk.nextOffset];
-        [this.#hasReceivedLog, this.#failedRequests] = [true, 0];
+        this.#attempt = chunk.attempt;
+        this.#offset = chunk.nextOffset;
+        this.#hasReceivedLog = true;
+        this.#failedRequests = 0;
         if (chunk.text !== '') yield chunk;
         const isLast = chunk.end && !(await this.#mayContinue(chunk.attempt));
         if (isLast || (chunk.text === '' && !follow)) return;
@@ -117,7 +122,9 @@ export class LogStream {
   }
 
   async #switchTo({ number, worker }: Attempt): Promise<void> {
-    [this.#attempt, this.#offset, this.#failedRequests] = [number, 0, 0];
+    this.#attempt = number;
+    this.#offset = 0;
+    this.#failedRequests = 0;
     this.#printOnce(`attempt ${number} started on ${createNameLookup(await this.#client.peers())(worker)}`);
   }
 

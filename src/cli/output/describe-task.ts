@@ -64,7 +64,8 @@ const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
 
 /** Formats a local time: `07:30:00` on the day that the task was submitted, otherwise `Jun 08 07:30`. */
 function formatTaskTime({ createdAt }: TaskJson, at: string): string {
-  const [moment, start] = [new Date(at), new Date(createdAt)];
+  const moment = new Date(at);
+  const start = new Date(createdAt);
   const isSameDay = moment.toDateString() === start.toDateString();
   return isSameDay ? moment.toTimeString().slice(0, 8) : formatLocalTime(at, start.getTime());
 }
@@ -125,13 +126,11 @@ const checkpointRows =
   (task: TaskJson) =>
   ({ number: attempt, checkpoints }: Attempt): readonly (readonly string[])[] =>
     checkpoints.map(({ number, at, commit, finished }) => [
-      ...[
-        String(attempt),
-        String(number ?? '-'),
-        formatTaskTime(task, at),
-        commit.slice(0, 10),
-        finished ? 'finished' : '',
-      ],
+      String(attempt),
+      String(number ?? '-'),
+      formatTaskTime(task, at),
+      commit.slice(0, 10),
+      finished ? 'finished' : '',
     ]);
 
 /** Returns a row for each follow-up on the task's pull request, oldest first. */
@@ -145,13 +144,11 @@ function followUpRows(originalTask: TaskJson, tasks: readonly TaskJson[], nameOf
     .filter((task) => task.key.startsWith(prefix) && task.createdAt > createdAt)
     .toSorted((a, b) => a.createdAt.localeCompare(b.createdAt))
     .map((task) => [
-      ...[
-        task.id.slice(0, 8),
-        formatTaskTime(originalTask, task.createdAt),
-        task.result ? 'done' : statusWord(task),
-        nameOf(task.worker),
-        task.title,
-      ],
+      task.id.slice(0, 8),
+      formatTaskTime(originalTask, task.createdAt),
+      task.result ? 'done' : statusWord(task),
+      nameOf(task.worker),
+      task.title,
     ]);
 }
 

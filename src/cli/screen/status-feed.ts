@@ -59,7 +59,8 @@ export class StatusFeed {
   #log: LogSelection | null = null;
 
   constructor(client: StatusClient, dispatch: (input: ScreenInput) => void) {
-    [this.#client, this.#dispatch] = [client, dispatch];
+    this.#client = client;
+    this.#dispatch = dispatch;
   }
 
   /** Switches to another client. Its events are followed once the current event stream ends. */
@@ -115,7 +116,8 @@ export class StatusFeed {
 
   async #fetchStatus(): Promise<void> {
     const startMs = performance.now();
-    [this.#isStatusDue, this.#isFetchingStatus] = [false, true];
+    this.#isStatusDue = false;
+    this.#isFetchingStatus = true;
     try {
       const status = await this.#client.status();
       this.#hasWaitingTasks = status.tasks.some(({ waiting }) => waiting !== null);
@@ -169,7 +171,8 @@ export class StatusFeed {
   }
 
   async #followLog(log: LogSelection): Promise<void> {
-    let [offset, delayMs] = [0, logIntervalMs.min];
+    let offset = 0;
+    let delayMs = logIntervalMs.min;
     await delay(debounceMs);
     while (this.#log === log) {
       const chunk = await this.#client.log(log.task, log.attempt, offset).catch(unavailable);

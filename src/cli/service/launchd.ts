@@ -19,7 +19,8 @@ const spawnTimeoutMs = 5_000;
 /** Manages the peer as a launchd agent of the current user. */
 export function createLaunchdManager(env: Context['env']): ServiceManager {
   const home = env.HOME || homedir();
-  const [file, log] = [join(home, 'Library', 'LaunchAgents', `${label}.plist`), launchdLogPath(home)];
+  const file = join(home, 'Library', 'LaunchAgents', `${label}.plist`);
+  const log = launchdLogPath(home);
   const logCommand = `tail -F '${log}'`;
   const domain = `gui/${userInfo().uid}`;
   const service = `${domain}/${label}`;

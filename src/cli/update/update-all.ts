@@ -77,7 +77,8 @@ export async function followRollout(
   { everyMs, stalledMs, reconnectMs } = defaultFollowTiming,
 ): Promise<RolloutJson> {
   const lastSeenByPeer = new Map<string, RolloutPc>();
-  let [rollout, changedAt] = [initialState, performance.now()];
+  let rollout = initialState;
+  let changedAt = performance.now();
   for (; ; await delay(everyMs)) {
     rollout = (await poll()) ?? rollout;
     for (const pc of rollout.pcs.filter(({ peer, state }) => lastSeenByPeer.get(peer)?.state !== state)) {

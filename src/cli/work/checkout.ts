@@ -146,7 +146,8 @@ async function importAndCheckOut(
   // Avoid the name of the result branch: if the repository is this folder, the mesh needs that name to be free.
   const checkedOut = await checkOut(clone, work.branch ?? `task/${task.id.slice(0, 8)}`, work.commit);
   await warnAboutToolConfig(context, clone, work);
-  const [executor, session] = [work.bundle?.session, pack?.session];
+  const executor = work.bundle?.session;
+  const session = pack?.session;
   if (executor == null || session == null) return { ...checkedOut, resume: null };
   const paths = splitNul((await git(['ls-tree', '-r', '-z', '--name-only', session], options)).stdout);
   const read = async (path: string) => (await git(['cat-file', 'blob', `${session}:${path}`], options)).stdout;

@@ -26,7 +26,8 @@ export function startLogRotation(path: string, serviceLog = launchdLogPath()): (
  */
 export function rotateIfTooLarge(path: string, fd: number, maxBytes: number = maxLogBytes): void {
   try {
-    const [fdStats, pathStats] = [fstatSync(fd), statSync(path)];
+    const fdStats = fstatSync(fd);
+    const pathStats = statSync(path);
     if (fdStats.ino !== pathStats.ino || fdStats.dev !== pathStats.dev || fdStats.size <= maxBytes) return;
     try {
       copyFileSync(path, `${path}.1`);

@@ -11,7 +11,13 @@ export type Channel = (notice: Notice, signal: AbortSignal) => Promise<string | 
 
 /** Variables that the notifier needs to find the desktop session. No others are passed, so it never sees a key. */
 const sessionVariables = [
-  ...['PATH', 'HOME', 'LANG', 'DISPLAY', 'WAYLAND_DISPLAY', 'XDG_RUNTIME_DIR', 'DBUS_SESSION_BUS_ADDRESS'],
+  'PATH',
+  'HOME',
+  'LANG',
+  'DISPLAY',
+  'WAYLAND_DISPLAY',
+  'XDG_RUNTIME_DIR',
+  'DBUS_SESSION_BUS_ADDRESS',
 ];
 
 const appleScript = ['on run argv', 'display notification (item 2 of argv) with title (item 1 of argv)', 'end run'];

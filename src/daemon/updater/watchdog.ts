@@ -57,7 +57,8 @@ export async function runWatchdog(home: Home, cli: string, args: readonly string
   let choiceBeforeRollback: ProgramChoice | null = null;
   if (failures > 0) await backOff(socket, failures, stopController);
   while (!stopController.signal.aborted) {
-    const [program, startedAt] = [programToStart(home, loadChoice()), performance.now()];
+    const program = programToStart(home, loadChoice());
+    const startedAt = performance.now();
     const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadChoice(), program, Date.now());
     const child = spawn(findNodeExecutable(), [...process.execArgv, cli, ...args], {
       env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${program ?? ''}` },
@@ -111,7 +112,8 @@ async function superviseChild(
 ) {
   const exited = new AbortController();
   child.on('exit', () => exited.abort()).on('error', () => exited.abort());
-  let [wasReady, silentMs] = [false, 0];
+  let wasReady = false;
+  let silentMs = 0;
   while (!exited.signal.aborted) {
     const [probeStartedAt, waitMs]: [number, number] = [
       performance.now(),

@@ -158,7 +158,8 @@ async function readSubmoduleUrls(commit: CommitId, options: GitOptions): Promise
  */
 export function resolveSubmoduleRemote(url: string, parent: GitRemote): GitRemote | null {
   const resolved = /^\.\.?\//.test(url) ? resolveRelativeUrl(parent.url, url) : url;
-  const [parentServer, submoduleServer] = [parseServerUrl(parent.url), parseServerUrl(resolved)];
+  const parentServer = parseServerUrl(parent.url);
+  const submoduleServer = parseServerUrl(resolved);
   if (parentServer === null || submoduleServer === null || parentServer.host !== submoduleServer.host) return null;
   // Rewrite to HTTPS: a peer that fetches the parent over HTTPS has a token, but may have no SSH key.
   if (parentServer.http !== null && submoduleServer.http === null)

@@ -17,11 +17,27 @@ import type { CommittedWork, SnapshotRequest } from './work.ts';
 const workflowPaths: readonly string[] = [
   // GitHub Actions, also run by Gitea and Forgejo. Local actions are included because workflows pass them their token
   // and secrets.
-  ...['.github/workflows', '.github/actions', '.gitea/workflows', '.forgejo/workflows'],
-  ...['.gitlab-ci.yml', 'bitbucket-pipelines.yml', 'azure-pipelines.yml', '.build.yml', '.builds'],
+  '.github/workflows',
+  '.github/actions',
+  '.gitea/workflows',
+  '.forgejo/workflows',
+  '.gitlab-ci.yml',
+  'bitbucket-pipelines.yml',
+  'azure-pipelines.yml',
+  '.build.yml',
+  '.builds',
   // External CI services.
-  ...['.circleci', '.travis.yml', '.buildkite', 'Jenkinsfile', '.cirrus.yml', '.drone.yml'],
-  ...['.woodpecker', '.woodpecker.yml', '.woodpecker.yaml', '.semaphore', 'appveyor.yml'],
+  '.circleci',
+  '.travis.yml',
+  '.buildkite',
+  'Jenkinsfile',
+  '.cirrus.yml',
+  '.drone.yml',
+  '.woodpecker',
+  '.woodpecker.yml',
+  '.woodpecker.yaml',
+  '.semaphore',
+  'appveyor.yml',
 ];
 
 export const isWorkflow = (path: string): boolean =>

@@ -33,7 +33,8 @@ export async function readUncommittedChanges({ root, options }: LocalClone): Pro
   const conflicted: string[] = [];
   const excluded: string[] = [];
   for (const entry of entries) {
-    const [code, path] = [entry.slice(0, 2), entry.slice(3)];
+    const code = entry.slice(0, 2);
+    const path = entry.slice(3);
     if (/U|AA|DD/.test(code)) conflicted.push(path);
     else if (code.includes('D')) deleted.push(path);
     else {

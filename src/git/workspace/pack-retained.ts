@@ -35,7 +35,8 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   if (path === undefined || record === null) throw workNotFoundError(sourceTask);
   const { base, start = base, merged } = record;
   const { clone, sessionDir } = attemptPaths(path);
-  const [gitDir, file] = [join(scratch, 'repository.git'), join(scratch, 'bundle')];
+  const gitDir = join(scratch, 'repository.git');
+  const file = join(scratch, 'bundle');
   await mkdir(scratch);
   const withSession = record.session !== null && record.session === request.session;
   const session = withSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;

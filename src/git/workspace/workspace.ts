@@ -144,10 +144,8 @@ export class Workspace {
       // Replace the folder: the agent knew this path, and could have planted a repository whose config runs a command.
       await removeFolder(this.publishDir);
       await rename(request.publishDir, this.publishDir);
-      [this.#parents, this.#workflowFreeCommit] = [
-        snapshot.parents,
-        snapshot.changesWorkflows ? null : snapshot.commit,
-      ];
+      this.#parents = snapshot.parents;
+      this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
       this.#excludedLeftovers = [...new Set([...this.#excludedLeftovers, ...snapshot.leftOut])];
       return snapshot;
     });
@@ -294,7 +292,8 @@ export class Workspace {
   /** Returns the metadata of a commit from `snapshot`. */
   originOf(commit: CommitId): CommitOrigin {
     const { custom, title } = this.#context;
-    const [movedFrom, leftBehind] = [this.#rewrittenBranch, this.#excludedLeftovers];
+    const movedFrom = this.#rewrittenBranch;
+    const leftBehind = this.#excludedLeftovers;
     return { ...this.#toCommittedWork(commit), base: this.base.commit, custom, title, movedFrom, leftBehind };
   }
 
@@ -331,7 +330,8 @@ export class Workspace {
     action: (copy: DisposableClone) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> {
-    const [mirrorDir, from] = [this.#context.mirror.dir, this.publishDir];
+    const mirrorDir = this.#context.mirror.dir;
+    const from = this.publishDir;
     return this.#withTempDir('copy-', async (root) =>
       action(await createDisposableClone({ root, name: this.places.name, mirrorDir, from, commit, signal })),
     );
@@ -377,7 +377,8 @@ export class Workspace {
    * now are not reported by `findUnpublishedFiles`.
    */
   async recordSetup(lent: readonly LentFile[], signal: AbortSignal): Promise<void> {
-    const [{ clone, base }, gitDir] = [this, this.#context.mirror.dir];
+    const { clone, base } = this;
+    const gitDir = this.#context.mirror.dir;
     this.#lentFiles = lent;
     this.#preexistingFiles = await this.#withTempDir('others-', async (scratch) =>
       listUntrackedFiles({ clone, gitDir, scratch, commit: base.commit, signal }),

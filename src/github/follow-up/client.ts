@@ -174,7 +174,8 @@ function toThreadReply(
   { user, body, created_at }: Comment,
   lineComments: readonly LineComment[],
 ): readonly LineComment[] {
-  const [thread, at] = [parseAnsweredThread(body ?? ''), wallMs(Date.parse(created_at))];
+  const thread = parseAnsweredThread(body ?? '');
+  const at = wallMs(Date.parse(created_at));
   const previous = lineComments.findLast((comment) => comment.thread === thread && comment.at <= at);
   // Use a fractional id to keep the thread's order: threads are sorted by id, and conversation comments have ids from
   // another sequence.

@@ -1,7 +1,26 @@
 /** Elements whose content is invisible: either GitHub strips them or browsers do not render them. */
 const hiddenElements = new Set([
-  ...['script', 'style', 'template', 'head', 'title', 'textarea', 'iframe', 'noembed', 'noframes', 'noscript'],
-  ...['plaintext', 'xmp', 'svg', 'math', 'object', 'audio', 'video', 'canvas', 'select', 'datalist', 'rp'],
+  'script',
+  'style',
+  'template',
+  'head',
+  'title',
+  'textarea',
+  'iframe',
+  'noembed',
+  'noframes',
+  'noscript',
+  'plaintext',
+  'xmp',
+  'svg',
+  'math',
+  'object',
+  'audio',
+  'video',
+  'canvas',
+  'select',
+  'datalist',
+  'rp',
 ]);
 /** Elements that hide all following content in a browser if their closing tag is missing. */
 const hidingWhenUnclosed = new Set(['audio', 'video', 'object', 'template']);

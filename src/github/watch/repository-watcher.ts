@@ -187,13 +187,15 @@ export class RepositoryWatcher {
   /** Returns false if the events must be retried. @throws ForgeError */
   async handle(events: readonly IssueEvent[]): Promise<boolean> {
     const context = this.#context();
-    const [issueEvents, pullEvents] = [events.filter(({ isPull }) => !isPull), events.filter(({ isPull }) => isPull)];
+    const issueEvents = events.filter(({ isPull }) => !isPull);
+    const pullEvents = events.filter(({ isPull }) => isPull);
     const isDone = await handleEvents(issueEvents, context);
     return (pullEvents.length === 0 || (await handleEvents(pullEvents, this.#pullContext(context)))) && isDone;
   }
 
   #pullContext(context: EventContext): EventContext {
-    const [name, mesh] = [this.watch, this.#mesh];
+    const name = this.watch;
+    const mesh = this.#mesh;
     return {
       ...this.#pulls.eventContextFor(context, name),
       followUps: (pull) => mesh.followUps(pullKeyPrefix(name, pull)).flatMap(({ key }) => mesh.rounds(key)),
@@ -209,7 +211,8 @@ export class RepositoryWatcher {
   }
 
   #context(): EventContext {
-    const [name, mesh] = [this.watch, this.#mesh];
+    const name = this.watch;
+    const mesh = this.#mesh;
     return {
       watch: this.watch,
       history: this.#history,

@@ -90,7 +90,8 @@ export class CheckpointFolder {
 
   /** Yields the chunks, and throws if the checkpoint gets too large or the disk too full. */
   async *#enforceLimits(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    let [bytes, nextCheckAt] = [0, spaceCheckIntervalBytes];
+    let bytes = 0;
+    let nextCheckAt = spaceCheckIntervalBytes;
     for await (const chunk of chunks) {
       bytes += chunk.length;
       if (bytes > this.#maxBytes) throw tooLargeError(bytes);

@@ -155,7 +155,8 @@ const formatName = (task: TaskId, blob: BlobId): string => `${task}/${blob}`;
 
 function parseName(name: string): { readonly task: TaskId; readonly blob: BlobId } | null {
   const [taskPart, blobPart, ...extra] = name.split('/');
-  const [task, blob] = [taskIdSchema.safeParse(taskPart), blobIdSchema.safeParse(blobPart)];
+  const task = taskIdSchema.safeParse(taskPart);
+  const blob = blobIdSchema.safeParse(blobPart);
   return task.success && blob.success && extra.length === 0 ? { task: task.data, blob: blob.data } : null;
 }
 

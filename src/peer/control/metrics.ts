@@ -86,7 +86,8 @@ const metricFactory =
     help,
     samples: typeof value === 'number' ? [{ value }] : value,
   });
-const [gauge, counter] = [metricFactory('gauge'), metricFactory('counter')];
+const gauge = metricFactory('gauge');
+const counter = metricFactory('counter');
 
 const formatMetric = ({ name, type, help, samples }: Metric): string =>
   [

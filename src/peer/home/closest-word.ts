@@ -32,7 +32,8 @@ function editDistance(a: string, b: string): number {
         ),
       );
     }
-    [previousRow, row] = [row, next];
+    previousRow = row;
+    row = next;
   }
   return at(row, b.length);
 }

@@ -12,17 +12,23 @@ import { formatRepository, type Repository } from '../../protocol/record.ts';
  * Cache folders of package managers and compilers, relative to the home folder. They hold no settings or credentials.
  */
 const cacheFolders = [
-  ...['.npm/_cacache', '.cache', '.local/share/pnpm', '.yarn/berry', '.bun/install/cache', '.bundle/cache'],
-  ...[
-    '.cargo/registry',
-    '.cargo/git',
-    'go/pkg/mod',
-    '.m2/repository',
-    '.m2/wrapper',
-    '.gradle/caches',
-    '.gradle/wrapper',
-  ],
-  ...['.nuget/packages', '.mix', '.hex/packages', '.local/share/uv/python'],
+  '.npm/_cacache',
+  '.cache',
+  '.local/share/pnpm',
+  '.yarn/berry',
+  '.bun/install/cache',
+  '.bundle/cache',
+  '.cargo/registry',
+  '.cargo/git',
+  'go/pkg/mod',
+  '.m2/repository',
+  '.m2/wrapper',
+  '.gradle/caches',
+  '.gradle/wrapper',
+  '.nuget/packages',
+  '.mix',
+  '.hex/packages',
+  '.local/share/uv/python',
 ];
 
 const gib = 1024 ** 3;
@@ -141,7 +147,8 @@ export class WarmCache {
     const caches: { readonly name: string; readonly bytes: number; readonly atMs: number }[] = [];
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, name);
-      const [stats, entry] = [await stat(path).catch(() => null), await readEntry(path)];
+      const stats = await stat(path).catch(() => null);
+      const entry = await readEntry(path);
       // A folder without an entry was written by an older version. Treat it as expired.
       if (stats !== null)
         caches.push({ name, bytes: 2 * (entry?.bytes ?? 0), atMs: entry === null ? 0 : stats.mtimeMs });

@@ -128,7 +128,9 @@ export class Shell {
     mayLeaveServers: boolean,
   ) {
     const { sandbox, places, tagPrefix, onEvent } = this.#options;
-    const [processTag, limits, startedAt] = [`${tagPrefix}${randomUUID()}`, currentLimits(), performance.now()];
+    const processTag = `${tagPrefix}${randomUUID()}`;
+    const limits = currentLimits();
+    const startedAt = performance.now();
     onEvent({ type: 'started', stage, command });
     const confined = await sandbox.confine(
       {
@@ -144,7 +146,8 @@ export class Shell {
       { readable: [], writable: [], hosts: [] },
       places,
     );
-    const [tail, failures] = [new Tail(maxTailLength), new FailureCollector()];
+    const tail = new Tail(maxTailLength);
+    const failures = new FailureCollector();
     const obstacles = new ObstacleFinder(() => sandbox.blockedHosts());
     let hasEnded = false;
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {

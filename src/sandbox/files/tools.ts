@@ -17,10 +17,24 @@ export interface PathTools {
  * credentials.
  */
 const toolHomes = [
-  ...['.pyenv', '.rbenv', '.nodenv', '.goenv', '.jenv', '.nvm', '.volta', '.asdf', '.sdkman', '.rustup'],
-  ...['.rubies', '.rvm/rubies'],
-  ...['.local/lib', '.local/share/mise', '.local/share/fnm', '.local/share/pipx'],
-  ...['.local/share/uv/python', '.local/share/uv/tools'],
+  '.pyenv',
+  '.rbenv',
+  '.nodenv',
+  '.goenv',
+  '.jenv',
+  '.nvm',
+  '.volta',
+  '.asdf',
+  '.sdkman',
+  '.rustup',
+  '.rubies',
+  '.rvm/rubies',
+  '.local/lib',
+  '.local/share/mise',
+  '.local/share/fnm',
+  '.local/share/pipx',
+  '.local/share/uv/python',
+  '.local/share/uv/tools',
 ];
 
 /**

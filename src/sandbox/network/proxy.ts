@@ -129,8 +129,17 @@ export function pipeSockets(client: Duplex, server: Duplex): void {
 }
 
 const hopByHopHeaders: readonly string[] = [
-  ...['connection', 'keep-alive', 'proxy-connection', 'proxy-authenticate', 'proxy-authorization'],
-  ...['te', 'trailer', 'transfer-encoding', 'upgrade', 'expect', 'host'],
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'expect',
+  'host',
 ];
 
 /** Removes the hop-by-hop headers. */

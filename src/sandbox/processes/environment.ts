@@ -3,8 +3,15 @@ const inheritedNames = new Set(['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'LAN
 
 /** Variables that point to CA certificates. Without them, agents cannot verify a company's package registry. */
 export const certificateVariables: readonly string[] = [
-  ...['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE', 'SSL_CERT_DIR', 'REQUESTS_CA_BUNDLE', 'CURL_CA_BUNDLE', 'PIP_CERT'],
-  ...['GIT_SSL_CAINFO', 'CARGO_HTTP_CAINFO', 'AWS_CA_BUNDLE'],
+  'NODE_EXTRA_CA_CERTS',
+  'SSL_CERT_FILE',
+  'SSL_CERT_DIR',
+  'REQUESTS_CA_BUNDLE',
+  'CURL_CA_BUNDLE',
+  'PIP_CERT',
+  'GIT_SSL_CAINFO',
+  'CARGO_HTTP_CAINFO',
+  'AWS_CA_BUNDLE',
 ];
 const proxyVariablePattern = /^(?:https?|all|no)_proxy$/i;
 /** These addresses must bypass any proxy, because the peer serves the agent's model API on them. */

@@ -109,9 +109,11 @@ async function startSupervisor(): Promise<IdleSupervisor> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const folder = await mkdtemp(join(parent, 'output-'));
   try {
-    const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')];
+    const out = join(folder, 'stdout');
+    const err = join(folder, 'stderr');
     await makePipes(out, err);
-    const [[stdout, toStdout], [stderr, toStderr]] = [openPipe(out), openPipe(err)];
+    const [stdout, toStdout] = openPipe(out);
+    const [stderr, toStderr] = openPipe(err);
     const supervisor = fork(resolveInstalledFile(supervisorPath), [], {
       stdio: ['ignore', toStdout, toStderr, 'ipc'],
       // Pass an empty environment: any process that the agent starts can read its supervisor's environment.

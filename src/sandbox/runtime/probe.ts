@@ -32,11 +32,14 @@ export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | n
   // Disallow servers. Otherwise macOS would allow every localhost port, including the forbidden test port.
   const sandbox = new RuntimeSandbox({ ...deps, peerHome: folder, allowHosts: [], allowsServers: false }, () => {});
   try {
-    const [clone, mirror, hiddenFile] = [join(folder, 'clone'), join(folder, 'mirror'), join(folder, 'marker')];
+    const clone = join(folder, 'clone');
+    const mirror = join(folder, 'mirror');
+    const hiddenFile = join(folder, 'marker');
     await Promise.all([mkdir(clone), mkdir(mirror), writeFile(hiddenFile, '')]);
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const { port } = server.address() as AddressInfo;
-    const [readOnlyTarget, home] = [join(mirror, 'written'), await tryRealpath(deps.userHome)];
+    const readOnlyTarget = join(mirror, 'written');
+    const home = await tryRealpath(deps.userHome);
     const command = {
       file: await realpath(findNodeExecutable()),
       args: ['-e', probeScript, hiddenFile, readOnlyTarget, home, String(port)],

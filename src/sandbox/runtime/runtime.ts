@@ -183,7 +183,8 @@ export class RuntimeSandbox implements Sandbox {
 
   async #open(): Promise<RuntimeResources> {
     const folder = await realpath(await mkdtemp('/tmp/peer-'));
-    const [control, tmp] = [join(folder, 'srt'), join(folder, 'tmp')];
+    const control = join(folder, 'srt');
+    const tmp = join(folder, 'tmp');
     await Promise.all([mkdir(control), mkdir(tmp), once(this.#server.listen(0, '127.0.0.1'), 'listening')]);
     return { folder, control, tmp, proxyPort: (this.#server.address() as AddressInfo).port };
   }

@@ -13,7 +13,12 @@ const pullTask = (changes: Partial<PullSource> = {}): Task =>
   pc.task({
     base: 'main',
     source: {
-      ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch, why: 'checks', threads: [] },
+      type: 'pull',
+      number: 12,
+      url: 'https://forge.example/12',
+      branch,
+      why: 'checks',
+      threads: [],
       ...changes,
     },
   });

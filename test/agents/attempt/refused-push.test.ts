@@ -28,7 +28,9 @@ test('work that a server hook declines is saved, and a retry publishes it withou
   const first = start(writes);
   await pushed(first);
   expect(await first.reports.wait('failed')).toEqual({
-    ...{ type: 'failed', final: true, costUsd: null },
+    type: 'failed',
+    final: true,
+    costUsd: null,
     reason: expect.stringContaining(
       'the server refuses the push (pre-receive hook declined): no branch may be named peer/*',
     ),

@@ -161,7 +161,8 @@ describe('an attempt ends without a result if', () => {
   test('it changes nothing and says why, which a person is asked about', async () => {
     const { reports } = pc.start('echo "fixed in 1a2b3c4"');
     expect(await reports.wait('failed')).toMatchObject({
-      ...{ final: true, reason: 'the agent changed nothing; it said: fixed in 1a2b3c4' },
+      final: true,
+      reason: 'the agent changed nothing; it said: fixed in 1a2b3c4',
       question: 'I found nothing to change. fixed in 1a2b3c4',
     });
   });

@@ -22,7 +22,11 @@ const reviewOf = (first: Task, savedSession: SavedWork | null): Task =>
   pc.task({
     prompt: 'Comment 101: why b?',
     source: {
-      ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch: resultBranchOf(first), why: 'reviews' },
+      type: 'pull',
+      number: 12,
+      url: 'https://forge.example/12',
+      branch: resultBranchOf(first),
+      why: 'reviews',
       threads: [101],
     },
     ...(savedSession && { savedSession }),

@@ -63,7 +63,8 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
   expect(call?.args).toEqual(expect.arrayContaining(['--model', model]));
   expect(call?.args).not.toContain('--max-budget-usd');
   expect(call?.env).toMatchObject({
-    ...{ ANTHROPIC_DEFAULT_HAIKU_MODEL: model, ANTHROPIC_DEFAULT_OPUS_MODEL: model },
+    ANTHROPIC_DEFAULT_HAIKU_MODEL: model,
+    ANTHROPIC_DEFAULT_OPUS_MODEL: model,
     CLAUDE_CODE_MAX_CONTEXT_TOKENS: '64000',
   });
   expect(JSON.stringify(call?.env)).not.toContain('a-plan');
@@ -89,7 +90,9 @@ test('a server that is switched off is no failure of the task, and people are to
     new ClaudeCodeExecutor(claudeCodeSettings(env)),
   ])
     expect(await bench.run(executor)).toEqual({
-      ...{ type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix] } },
+      type: 'quota',
+      until: null,
+      why: { code: 'no-executor', fixes: [fix] },
     });
 });
 

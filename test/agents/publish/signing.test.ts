@@ -32,7 +32,8 @@ const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
 test('commits are signed as the person’s own are', async () => {
   makeKey('');
   expect(await readGitIdentity(repository)).toMatchObject({
-    ...{ name: 'Ada', signing: expect.arrayContaining([`user.signingkey=${key}.pub`, 'gpg.format=ssh']) },
+    name: 'Ada',
+    signing: expect.arrayContaining([`user.signingkey=${key}.pub`, 'gpg.format=ssh']),
   });
 });
 

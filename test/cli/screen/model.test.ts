@@ -61,14 +61,22 @@ describe('the tasks', () => {
     const followUp = (title: string, hour: number, need: string, more: Partial<TaskJson> = {}): TaskJson =>
       task(title, { state: 'failed', ...at(hour), key: `github:acme/widgets!${need}`, ...more });
     const pull = (number: number, state: 'open' | 'merged') => ({
-      ...{ branch: 'peer/x', commit: null, verified: false },
+      branch: 'peer/x',
+      commit: null,
+      verified: false,
       pullRequest: {
-        ...{ number, state, checks: null, review: null },
+        number,
+        state,
+        checks: null,
+        review: null,
         url: `https://github.com/acme/widgets/pull/${number}`,
       },
     });
     const result = (number: number, state: 'open' | 'merged'): Partial<TaskJson> => ({
-      ...{ state: 'done', repository: 'Acme/widgets', result: pull(number, state), ...at(0) },
+      state: 'done',
+      repository: 'Acme/widgets',
+      result: pull(number, state),
+      ...at(0),
     });
     const state = stateWith(
       task('merged', result(4, 'merged')),

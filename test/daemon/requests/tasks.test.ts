@@ -98,7 +98,8 @@ it('a mistake that somebody has made in config.json since the start is named, an
   onTestFinished(() => rmSync(file));
   const message = expect.stringMatching(/^\S+config\.json:1: "labels": 5 is not valid: /);
   expect(await post({ prompt: 'x', repo: join(world.folder, 'r.git') })).toEqual({
-    ...{ status: 409, answer: { error: { code: 'conflict', message } } },
+    status: 409,
+    answer: { error: { code: 'conflict', message } },
   });
 });
 

@@ -8,8 +8,13 @@ import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts
 import { FakeService } from '../../peer/control/fake-service.ts';
 
 const pull = (number: number, state: PullRequestStatus['state']): PullRequestStatus => ({
-  ...{ repository: 'acme/widgets' as WatchKey, number, state, checks: null, review: null },
-  ...{ isStopped: false, at: wallMs(number) },
+  repository: 'acme/widgets' as WatchKey,
+  number,
+  state,
+  checks: null,
+  review: null,
+  isStopped: false,
+  at: wallMs(number),
 });
 
 test('the merges that an older version has kept in a file are not lost', async () => {

@@ -16,7 +16,12 @@ const repository = { type: 'github', owner: 'Acme', name: 'widgets' } as const;
 const key = 'github:acme/widgets!12:checks:1' as TaskKey;
 const url = 'https://github.com/Acme/widgets/pull/12';
 const source: Extract<TaskSource, { type: 'pull' }> = {
-  ...{ type: 'pull', number: 12, url, branch: 'peer/issue-7', why: 'checks', threads: [] },
+  type: 'pull',
+  number: 12,
+  url,
+  branch: 'peer/issue-7',
+  why: 'checks',
+  threads: [],
 };
 const commit = 'c'.repeat(40) as CommitId;
 const result = { branch: 'peer/issue-7', commit, pullRequest: { number: 12, url, state: 'open' } } as const;
@@ -160,8 +165,16 @@ test('after a renaming, a pull request is still looked after, under the new name
 test('a comment is passed on to the agent that works there, unless its task began with the comment', async () => {
   const at = wallMs(5_000);
   const comment = (id: number, text = '/peer Take the left one.'): TriggerEvent => ({
-    ...{ type: 'start', issue: 12, event: 'comment', by: { login: 'ann', id: 1, isBot: false }, at, comment: id, text },
-    ...{ specialties: [], isPlain: false, isVague: false },
+    type: 'start',
+    issue: 12,
+    event: 'comment',
+    by: { login: 'ann', id: 1, isBot: false },
+    at,
+    comment: id,
+    text,
+    specialties: [],
+    isPlain: false,
+    isVague: false,
   });
   const answering = makeView(
     'Answer',

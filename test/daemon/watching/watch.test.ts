@@ -12,7 +12,8 @@ import { git } from '../../support/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const issues = [7, 8, 9, 10, 11, 12].map((number) => ({
-  ...{ number, title: `Issue ${number}` },
+  number,
+  title: `Issue ${number}`,
   state: number === 9 ? ('closed' as const) : ('open' as const),
   blockedBy: number === 12 ? [7, 9] : [],
 }));

@@ -30,7 +30,9 @@ describe("GitHub's own payloads", () => {
     [
       'issue_comment edited',
       {
-        ...{ ...event, type: 'comment', body: "You are totally right! I'll get this fixed today." },
+        ...event,
+        type: 'comment',
+        body: "You are totally right! I'll get this fixed today.",
         before: "You are totally right! I'll get this fixed right away.",
       },
     ],

@@ -44,7 +44,9 @@ export class Followed implements AsyncDisposable {
       canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
       isRequest: (body) => body.startsWith('/peer '),
       handleCommand: async () => false,
-      ...{ isStopped: () => false, continuedAt: () => null, adopted: () => [] },
+      isStopped: () => false,
+      continuedAt: () => null,
+      adopted: () => [],
       mesh: {
         isFull: () => false,
         ownPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],

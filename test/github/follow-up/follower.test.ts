@@ -52,7 +52,8 @@ beforeEach(async () => {
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const mesh: PullMesh = {
-    ...{ isFull: () => false, followUps: () => tasks },
+    isFull: () => false,
+    followUps: () => tasks,
     ownPulls: () => [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, heard })),
     submitFollowUp: async (_, draft) =>
       tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
@@ -77,7 +78,8 @@ beforeEach(async () => {
     isStopped: () => isStopped,
     continuedAt: () => continuedAt,
     isRequest: (body: string) => body.startsWith('/peer '),
-    ...{ adopted: () => [], handleCommand: async () => false },
+    adopted: () => [],
+    handleCommand: async () => false,
   };
   follower = new Follower({ client, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });
 });

@@ -41,7 +41,9 @@ beforeEach(async () => {
   github.openPull({ ...pull, allowsMaintainers: true });
   github.discussion().check(head, [{ name: 'test', step: 'test', log: 'no', conclusion: 'failure' }]);
   settings = gitHubSettings({
-    ...{ GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' },
+    GITHUB_API_URL: github.apiUrl,
+    GITHUB_SERVER_URL: github.serverUrl,
+    GITHUB_TOKEN: 'writer',
   });
 });
 afterEach(async () => {
@@ -71,21 +73,25 @@ test('a fork whose author does not let maintainers push is refused', async () =>
 /** Somebody has asked the mesh to look after the pull request. */
 function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => WallMs): Follower {
   return new Follower({
-    ...{ client: new WatchClient(settings, now).pulls, now },
+    client: new WatchClient(settings, now).pulls,
+    now,
     mesh: {
       isFull: () => false,
-      ...{
-        ownPulls: () => [],
-        followUps: () => tasks,
-        broadcastPulls: async () => {},
-        cancelFollowUps: async () => {},
-      },
-      ...{ warnOfPull: () => {}, warnOfMerging: () => {} },
+
+      ownPulls: () => [],
+      followUps: () => tasks,
+      broadcastPulls: async () => {},
+      cancelFollowUps: async () => {},
+      warnOfPull: () => {},
+      warnOfMerging: () => {},
       submitFollowUp: async (_, draft) =>
         tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
     },
     canRequestWork: async (login) => login === 'anna',
-    ...{ isRequest: () => false, handleCommand: async () => false, isStopped: () => false, continuedAt: () => null },
+    isRequest: () => false,
+    handleCommand: async () => false,
+    isStopped: () => false,
+    continuedAt: () => null,
     adopted: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
   });
 }

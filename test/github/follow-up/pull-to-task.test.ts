@@ -15,46 +15,62 @@ const now = wallMs(100 * minute);
 const own = '<!-- issue-mesh: event 0123456789abcdef -->';
 
 const pull: OpenPull = {
-  ...{
-    repository: { owner: 'Acme', name: 'widgets' },
-    number: 12,
-    title: 'Add a file',
-    ...{ author: 'mesh-bot', nodeId: 'PR_12', isDraft: false, isAutoMerging: false, fork: null },
-    url: 'https://github.com/p/12',
-  },
-  ...{ branch: 'peer/issue-7', head: 'a'.repeat(40) as CommitId, base: 'main' },
-  ...{
-    isMergeable: true,
-    comments: [],
-    reviews: [],
-    checks: [],
-    decision: null,
-    pendingReviewerCount: 0,
-    isBehind: false,
-  },
+  repository: { owner: 'Acme', name: 'widgets' },
+  number: 12,
+  title: 'Add a file',
+  author: 'mesh-bot',
+  nodeId: 'PR_12',
+  isDraft: false,
+  isAutoMerging: false,
+  fork: null,
+  url: 'https://github.com/p/12',
+  branch: 'peer/issue-7',
+  head: 'a'.repeat(40) as CommitId,
+  base: 'main',
+
+  isMergeable: true,
+  comments: [],
+  reviews: [],
+  checks: [],
+  decision: null,
+  pendingReviewerCount: 0,
+  isBehind: false,
 };
 const comment = (id: number, changes: Partial<LineComment> = {}): LineComment => ({
-  ...{ id, thread: id, by: 'ann', body: 'Why?', at: wallMs(10 * minute), editedAt: wallMs(10 * minute) },
-  ...{ path: 'a.ts', place: 'line 3', hunk: '@@\n+let a;' },
+  id,
+  thread: id,
+  by: 'ann',
+  body: 'Why?',
+  at: wallMs(10 * minute),
+  editedAt: wallMs(10 * minute),
+  path: 'a.ts',
+  place: 'line 3',
+  hunk: '@@\n+let a;',
   ...changes,
 });
 const review = (changes: Partial<PullReview> = {}): PullReview => ({
-  ...{ id: 900, by: 'ann', body: 'Please split it.', at: wallMs(10 * minute) },
+  id: 900,
+  by: 'ann',
+  body: 'Please split it.',
+  at: wallMs(10 * minute),
   ...changes,
 });
 const check = (state: PullCheck['state'], name = 'test'): PullCheck => ({
-  ...{ name, state, url: null, job: null, run: null, outputText: '' },
+  name,
+  state,
+  url: null,
+  job: null,
+  run: null,
+  outputText: '',
 });
 
 const known = (changes: Partial<FollowUpContext> = {}): FollowUpContext => ({
-  ...{
-    now,
-    effectiveKey: (key) => key,
-    isHandled: () => false,
-    hasReply: () => false,
-    canRequestWork: (login) => login === 'ann',
-    checkFixCount: 0,
-  },
+  now,
+  effectiveKey: (key) => key,
+  isHandled: () => false,
+  hasReply: () => false,
+  canRequestWork: (login) => login === 'ann',
+  checkFixCount: 0,
   ...changes,
 });
 const keyFor = (changes: Partial<OpenPull>, knowing: Partial<FollowUpContext> = {}): TaskKey | null =>

@@ -10,8 +10,10 @@ const log = `\uFEFF2026-01-02T03:04:01.1000000Z Download action repository
 2026-01-02T03:04:11.7000000Z database system is ready
 `;
 const step = {
-  ...{ name: 'Run npm test', conclusion: 'failure' },
-  ...{ started_at: '2026-01-02T03:04:05Z', completed_at: '2026-01-02T03:04:10Z' },
+  name: 'Run npm test',
+  conclusion: 'failure',
+  started_at: '2026-01-02T03:04:05Z',
+  completed_at: '2026-01-02T03:04:10Z',
 };
 
 test('the log of a step has neither the times nor the other steps', () => {

@@ -10,11 +10,20 @@ const minute = 60_000;
 const now = day(20);
 const before = (minutes: number) => wallMs(now - minutes * minute);
 const comment = (body: string, minutes = 5, by = 'writer'): IssueEvent => ({
-  ...{ type: 'comment', id: `${body} ${minutes}`, issue: 7, by: person(by), at: before(minutes) },
-  ...{ comment: 5, body, before: null },
+  type: 'comment',
+  id: `${body} ${minutes}`,
+  issue: 7,
+  by: person(by),
+  at: before(minutes),
+  comment: 5,
+  body,
+  before: null,
 });
 const label: IssueEvent = {
-  ...{ type: 'labeled', id: 'l', issue: 7, by: person('writer') },
+  type: 'labeled',
+  id: 'l',
+  issue: 7,
+  by: person('writer'),
   at: before(6),
   label: 'peer',
 };

@@ -9,7 +9,11 @@ import type { Watch } from '../../../src/protocol/watch.ts';
 /** Days are numbered from an arbitrary one. The repository is watched since day 10, and today is day 20. */
 export const day = (number: number) => wallMs(Date.UTC(2026, 0, 1) + number * 24 * 3_600_000);
 export const watch: Watch = {
-  ...{ owner: 'acme', name: 'widgets', label: 'peer', since: day(10), budgetUsd: null },
+  owner: 'acme',
+  name: 'widgets',
+  label: 'peer',
+  since: day(10),
+  budgetUsd: null,
   bots: [{ login: 'helper[bot]', id: 77 }],
 };
 
@@ -18,7 +22,12 @@ export type Outcome = { readonly type: 'nothing' | 'started' | 'stopped' } | { r
 
 /** Accounts with the permission that GitHub reports for their role. */
 const permissions: Readonly<Record<string, Permission>> = {
-  ...{ owner: 'admin', maintainer: 'write', writer: 'write', triager: 'read', reader: 'read', stranger: 'none' },
+  owner: 'admin',
+  maintainer: 'write',
+  writer: 'write',
+  triager: 'read',
+  reader: 'read',
+  stranger: 'none',
 };
 
 export const person = (login: string): Account => ({ login, id: 1, isBot: false });

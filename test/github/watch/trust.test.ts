@@ -5,10 +5,22 @@ import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { day, FakeDesk, person } from './desk.ts';
 
 const labeled = (by: Account | null, at = day(15), type: 'labeled' | 'unlabeled' = 'labeled'): IssueEvent => ({
-  ...{ type, id: `${type} ${at}`, issue: 7, by, at, label: 'Peer' },
+  type,
+  id: `${type} ${at}`,
+  issue: 7,
+  by,
+  at,
+  label: 'Peer',
 });
 const comment = (by: Account | null, body = '/peer', at = day(15), before: string | null = null): IssueEvent => ({
-  ...{ type: 'comment', id: `${body} ${at}`, issue: 7, by, at, comment: 5, body, before },
+  type: 'comment',
+  id: `${body} ${at}`,
+  issue: 7,
+  by,
+  at,
+  comment: 5,
+  body,
+  before,
 });
 
 const closed = (by: Account | null, at = day(15)): IssueEvent => ({

@@ -88,8 +88,13 @@ export class WatchedWorld implements AsyncDisposable {
       },
       stop: async (key) => this.end(key),
       sendNote: async () => {},
-      ...{ ownPulls: () => [], followUps: () => [], submitFollowUp: async () => true, broadcastPulls: async () => {} },
-      ...{ cancelFollowUps: async () => {}, warnOfPull: () => {}, warnOfMerging: () => {} },
+      ownPulls: () => [],
+      followUps: () => [],
+      submitFollowUp: async () => true,
+      broadcastPulls: async () => {},
+      cancelFollowUps: async () => {},
+      warnOfPull: () => {},
+      warnOfMerging: () => {},
     };
     const watcher = new Watcher({
       client: new WatchClient(gitHubSettings(env), this.clock.now),

@@ -75,12 +75,16 @@ describe('a task as JSON', () => {
       { peer: alpha, score: 0.75, parts, declined: null, decline: null },
       { peer: beta, score: 0.25, parts, declined: null, decline: null },
       {
-        ...{ peer: alpha, score: 0, parts: {} },
+        peer: alpha,
+        score: 0,
+        parts: {},
         declined: `it has reached a usage limit (5 hours; next try at ${until})`,
         decline: { why: limited, until },
       },
       {
-        ...{ peer: beta, score: 0, parts: {} },
+        peer: beta,
+        score: 0,
+        parts: {},
         declined: 'it does not offer frontend',
         decline: { why: lacks, until: null },
       },
@@ -169,8 +173,15 @@ describe('a task as JSON', () => {
 
   it('lists the checkpoints of each attempt', () => {
     const checkpoint = {
-      ...{ blob: 'b'.repeat(64) as BlobId, bytes: 9, base: commit, commit, attempt: 1, number: 1 },
-      ...{ finished: false, session: 'command', at: wallMs(2_500) },
+      blob: 'b'.repeat(64) as BlobId,
+      bytes: 9,
+      base: commit,
+      commit,
+      attempt: 1,
+      number: 1,
+      finished: false,
+      session: 'command',
+      at: wallMs(2_500),
     };
     expect(taskJson(makeView('t', { state: saveCheckpoint(assigned, checkpoint) })).attempts[0]?.checkpoints).toEqual([
       { commit, at: '1970-01-01T00:00:02.500Z', number: 1, finished: false },
@@ -182,7 +193,11 @@ describe('a task as JSON', () => {
     [
       { number: 4, url: 'https://x/4', state: 'open', extra: 1 } as const,
       {
-        ...{ number: 4, url: 'https://x/4', state: 'open', checks: null, review: null },
+        number: 4,
+        url: 'https://x/4',
+        state: 'open',
+        checks: null,
+        review: null,
         unknownSince: '1970-01-01T00:00:03.000Z',
       },
     ],

@@ -46,8 +46,11 @@ describe('an old record that only one PC has', () => {
     world.runFor(60_000);
     expect(world.task('alpha', dead)).toBeNull();
     expect(world.held('alpha')).toMatchObject({
-      ...{ 'Submissions.#submissions': 0, 'Seats.#seats': 0, 'Registers.#registers': 0 },
-      ...{ 'Pruning.#abandonedSince': 0, 'Pruning.#checkpointsDeleted': 0 },
+      'Submissions.#submissions': 0,
+      'Seats.#seats': 0,
+      'Registers.#registers': 0,
+      'Pruning.#abandonedSince': 0,
+      'Pruning.#checkpointsDeleted': 0,
     });
     const told = { type: 'never-begun', task: dead, key, title: 'Fix the greeting' };
     expect(world.events.filter(({ event }) => event.type === 'never-begun')).toEqual([

@@ -16,8 +16,15 @@ const source: TaskSource = { type: 'pull', number, url, branch: 'peer/issue-7', 
 const day = 24 * 3_600_000;
 
 const checkpointOf = (task: TaskId): Checkpoint => ({
-  ...{ blob: task as string as BlobId, bytes: 1, base: commit, commit, attempt: 1, number: 1 },
-  ...{ finished: true, session: 'command', at: wallMs(1) },
+  blob: task as string as BlobId,
+  bytes: 1,
+  base: commit,
+  commit,
+  attempt: 1,
+  number: 1,
+  finished: true,
+  session: 'command',
+  at: wallMs(1),
 });
 /** Saves its work before it publishes. */
 const agent: AgentScript = ({ task }) => [

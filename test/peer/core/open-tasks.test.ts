@@ -53,8 +53,12 @@ it('a peer stores twice as many open tasks of another PC, and no more', () => {
     signTask(
       {
         ...draftOf({ ...waiting, key: promptKey(`forged ${number}`) }),
-        ...{ format: 1, round: 1, submitter, nonce: `${number}`.padStart(16, '0') },
-        ...{ createdAt: wallMs(world.wallMs('alpha')), electorate: [peerIdOf('beta')] },
+        format: 1,
+        round: 1,
+        submitter,
+        nonce: `${number}`.padStart(16, '0'),
+        createdAt: wallMs(world.wallMs('alpha')),
+        electorate: [peerIdOf('beta')],
       },
       () => new Uint8Array(64),
     );

@@ -7,7 +7,12 @@ import { World } from '../../sim/world.ts';
 import { five, names, submitted, untilPhase } from './support.ts';
 
 const facts = (number: number, changes: Partial<PullRequestStatus> = {}): PullRequestStatus => ({
-  ...{ repository: 'acme/tools' as WatchKey, number, state: 'open', checks: null, review: null, at: wallMs(1_000) },
+  repository: 'acme/tools' as WatchKey,
+  number,
+  state: 'open',
+  checks: null,
+  review: null,
+  at: wallMs(1_000),
   isStopped: false,
   ...changes,
 });

@@ -22,13 +22,23 @@ import {
 const electors = ['gamma', 'delta', 'epsilon'].map((name) => ({ name, capacity: 0 }));
 
 const saved = (attempt: number): Checkpoint => ({
-  ...{ blob: `${attempt}`.repeat(64) as BlobId, bytes: 1_000, base: someCommit, commit: 'd'.repeat(40) as CommitId },
-  ...{ attempt, number: 1, finished: false, session: null, at: wallMs(1_000) },
+  blob: `${attempt}`.repeat(64) as BlobId,
+  bytes: 1_000,
+  base: someCommit,
+  commit: 'd'.repeat(40) as CommitId,
+  attempt,
+  number: 1,
+  finished: false,
+  session: null,
+  at: wallMs(1_000),
 });
 
 const sessionLimit = { code: 'usage-limit', said: 'session limit' } as const;
 const quota = (until: WallMs | null, why: Cause = sessionLimit): AgentReport => ({
-  ...{ type: 'quota', until, why, costUsd: null },
+  type: 'quota',
+  until,
+  why,
+  costUsd: null,
 });
 
 /** By this peer's wall clock. */

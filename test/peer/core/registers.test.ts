@@ -44,7 +44,9 @@ describe('A5, a register', () => {
     };
     const held = world.stored(elector).registers[0]?.register.accepted?.version.ballot ?? ballot;
     const prepareOf = (name: string): Outgoing => ({
-      ...{ type: 'prepare', task, generation: originId },
+      type: 'prepare',
+      task,
+      generation: originId,
       ballot: { number: held.number + 1, peer: peerIdOf(name), incarnation: 1 },
     });
     return { world, task, ask, leader, elector, rival, stranger, held, prepareOf };

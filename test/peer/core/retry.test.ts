@@ -11,7 +11,15 @@ import { electorsOf, five, names, submitted, untilPhase } from './support.ts';
 const commit = 'c'.repeat(40) as CommitId;
 const blob = 'b'.repeat(64) as BlobId;
 const checkpoint: Checkpoint = {
-  ...{ blob, bytes: 1, base: commit, commit, attempt: 1, number: 1, finished: true, session: null, at: wallMs(1) },
+  blob,
+  bytes: 1,
+  base: commit,
+  commit,
+  attempt: 1,
+  number: 1,
+  finished: true,
+  session: null,
+  at: wallMs(1),
 };
 const refusal: AgentReport = { type: 'failed', reason: 'the server refuses the push', final: true, costUsd: null };
 

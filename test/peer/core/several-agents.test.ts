@@ -11,7 +11,10 @@ import { firstTask, outcomes, runOf, stateAt, submitted, workerOf } from './supp
 
 const agents = [{ name: 'plan', isPrepaid: true }, { name: 'key' }] as const;
 const quota = (until: WallMs | null): AgentReport => ({
-  ...{ type: 'quota', until, why: { code: 'usage-limit', said: 'session limit' }, costUsd: null },
+  type: 'quota',
+  until,
+  why: { code: 'usage-limit', said: 'session limit' },
+  costUsd: null,
 });
 const minute = 60_000;
 

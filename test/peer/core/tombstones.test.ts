@@ -197,7 +197,9 @@ describe('a tombstone', () => {
     world.runFor(tickMs + 1_000 - (world.nowMs % tickMs));
     const tombstone: Tombstone = {
       ...sample,
-      ...{ key, round: 1, stamp: { ...sample.stamp, ended: 2 } },
+      key,
+      round: 1,
+      stamp: { ...sample.stamp, ended: 2 },
       end: { name: 'done', result: { branch: 'b', commit: null, pullRequest: null } },
     };
     world.input('alpha', { type: 'message', from: peerIdOf('beta'), message: { type: 'tombstone', tombstone } });
@@ -262,8 +264,11 @@ describe('a PC that comes back after a long time', () => {
     world.until('it stops', () => world.running(worker).length === 0, 2_000);
     expect(world.phase(worker, task)).toBe('cancelled');
     expect(world.held(worker)).toMatchObject({
-      ...{ 'Worker.#runs': 0, 'Worker.#lastAcceptedAttempt': 0, 'Leaders.#candidacies': 0 },
-      ...{ 'Seats.#seats': 0, 'Registers.#registers': 0 },
+      'Worker.#runs': 0,
+      'Worker.#lastAcceptedAttempt': 0,
+      'Leaders.#candidacies': 0,
+      'Seats.#seats': 0,
+      'Registers.#registers': 0,
     });
   });
 });

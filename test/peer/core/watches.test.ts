@@ -7,8 +7,12 @@ import { peerIdOf, World } from '../../sim/world.ts';
 import { five, names, others } from './support.ts';
 
 const watchOf = (name: string, label = 'peer'): Watch => ({
-  ...{ owner: 'Acme', name, label },
-  ...{ since: wallMs(1_000), bots: [{ login: 'triage[bot]', id: 7 }], budgetUsd: 2.5 },
+  owner: 'Acme',
+  name,
+  label,
+  since: wallMs(1_000),
+  bots: [{ login: 'triage[bot]', id: 7 }],
+  budgetUsd: 2.5,
 });
 const key = watchKeyOf(watchOf('Tools'));
 

@@ -153,7 +153,10 @@ describe('an announcement', () => {
       // So it sends nothing.
       interfaces: [],
       logger: { forComponent: () => silent },
-      ...{ addresses: () => [], neighbours: () => 1, onAddressLost: noop, onProblem: noop },
+      addresses: () => [],
+      neighbours: () => 1,
+      onAddressLost: noop,
+      onProblem: noop,
       dialer: { onAnnounced: announced, isDirectlyConnected: () => isReached, isSelfAt: async () => false },
       // At least through another peer.
       neighbour: () => ({ isUp: () => true, isRefused: () => false, losesLargePackets: () => false }),

@@ -172,7 +172,12 @@ describe('what the setup changes', () => {
     person(join(pc.folder, 'checkout'), 'reset', '--quiet', '--hard', 'HEAD~1');
     pc.personPushes({ ...files, 'a.txt': 'ours\n' });
     const source: TaskSource = {
-      ...{ type: 'pull', number: 12, url: 'https://forge.example/12', branch, why: 'conflict', threads: [] },
+      type: 'pull',
+      number: 12,
+      url: 'https://forge.example/12',
+      branch,
+      why: 'conflict',
+      threads: [],
     };
     const executor = 'printf "both\\n" > a.txt; git add a.txt';
     const { agents, job, reports } = start({ setup: setup(), executor, body: { base: 'main', source } });
@@ -203,7 +208,10 @@ test('real npm installs a local package, whose files are not published', async (
     'y/package.json': JSON.stringify({ name: 'y', version: '1.0.0', main: 'index.js' }),
     'y/index.js': 'module.exports = "it works";\n',
     'package-lock.json': JSON.stringify({
-      ...{ name: 'x', version: '1.0.0', lockfileVersion: 3, requires: true },
+      name: 'x',
+      version: '1.0.0',
+      lockfileVersion: 3,
+      requires: true,
       packages: {
         '': { name: 'x', version: '1.0.0', dependencies: { y: 'file:./y' } },
         'node_modules/y': { resolved: 'y', link: true },

@@ -30,8 +30,12 @@ afterEach(() => new ProcessTree(mark).kill());
 
 async function run(script: string, limits: Partial<ProcessLimits>) {
   const command = {
-    ...{ file: '/bin/sh', args: ['-c', script], cwd: folder.path, env: { PATH: process.env.PATH ?? '' } },
-    ...{ mark, stdin: '/dev/null' },
+    file: '/bin/sh',
+    args: ['-c', script],
+    cwd: folder.path,
+    env: { PATH: process.env.PATH ?? '' },
+    mark,
+    stdin: '/dev/null',
     limits: { tasks: 4_096, memoryBytes: null, ...limits },
   };
   const { done } = await supervise(command, (line) => lines.push(line));

@@ -8,7 +8,11 @@ const pc: SystemMemory = { totalBytes: 16 * gib, availableBytes: 8 * gib, swapBy
 /** Pids that no process has, so that nothing is asked of the system. */
 const none = 2 ** 30;
 const program = (pid: number, parent: number, memoryGib: number, tasks = 1): ProcessUsage => ({
-  ...{ pid: none + pid, parent: none + parent, name: `program-${pid}`, user: 0, tasks },
+  pid: none + pid,
+  parent: none + parent,
+  name: `program-${pid}`,
+  user: 0,
+  tasks,
   memoryBytes: memoryGib * gib,
 });
 

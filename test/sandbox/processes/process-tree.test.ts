@@ -4,7 +4,12 @@ import type { ProcessInfo } from '../../../src/sandbox/processes/processes.ts';
 
 const [shell, agent, server] = [10, 20, 21];
 const living = (pid: number, fields: Partial<ProcessInfo> = {}): ProcessInfo => ({
-  ...{ pid, ppid: 1, group: pid, session: shell, started: `at ${pid}`, isTagged: false },
+  pid,
+  ppid: 1,
+  group: pid,
+  session: shell,
+  started: `at ${pid}`,
+  isTagged: false,
   ...fields,
 });
 

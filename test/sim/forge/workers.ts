@@ -96,7 +96,13 @@ export class Workers implements VirtualAgents {
     const random = this.#random.fork(`${host.peer} ${job.run}`);
     const publishing = new Publishing({ job, host, forge: this.#forge, wire: this.#wire, grants });
     const work: RunningAttempt = {
-      ...{ host, job, publishing, share: 0, savedShare: 0, checkpoints: 0, costUsd: 0 },
+      host,
+      job,
+      publishing,
+      share: 0,
+      savedShare: 0,
+      checkpoints: 0,
+      costUsd: 0,
       notes: (job.notes ?? []).map(({ key }) => key),
       hears: 'later',
     };
@@ -264,7 +270,10 @@ const sayHeard = ({ host, job, notes }: RunningAttempt): void => {
 const failed = (reason: string, final = false): Ending => ({ type: 'failed', reason, final, costUsd: null });
 
 const asking = (question: string): Ending => ({
-  ...{ type: 'failed', reason: 'the agent asks', final: true, costUsd: null },
+  type: 'failed',
+  reason: 'the agent asks',
+  final: true,
+  costUsd: null,
   question,
 });
 

@@ -5,7 +5,11 @@ import { found, generation, taskOf } from './histories.ts';
 describe('I22 (the survivor of two PCs goes on alone)', () => {
   const task = taskOf(['alpha', 'beta']);
   const peer = (at: number, name: string, change: PeerChange): Observation => ({
-    ...{ at, peer: name, type: 'peer', change, leases: 0 },
+    at,
+    peer: name,
+    type: 'peer',
+    change,
+    leases: 0,
   });
   const begin: readonly Observation[] = [
     ...['alpha', 'beta'].map((name) => peer(0, name, 'started')),
@@ -20,7 +24,10 @@ describe('I22 (the survivor of two PCs goes on alone)', () => {
     others: ['beta'],
   });
   const alone = (at: number): Observation => ({
-    ...{ at, peer: 'alpha', type: 'generation', task: task.id },
+    at,
+    peer: 'alpha',
+    type: 'generation',
+    task: task.id,
     generation: generation(['alpha'], { forced: true }),
   });
 

@@ -12,7 +12,10 @@ describe('I14 (a worker does not lead its own task)', () => {
     { ...recorded(), at: 63_000 },
   ];
   const moved: Observation = {
-    ...{ at: 2, peer: 'alpha', type: 'generation', task: task.id },
+    at: 2,
+    peer: 'alpha',
+    type: 'generation',
+    task: task.id,
     generation: generation(['alpha']),
   };
 

@@ -7,11 +7,22 @@ import { assignedTo, commits, found, majorityAccepts, recorded, starts, task, ve
 
 describe('I10 (an attempt continues from the newest checkpoint)', () => {
   const saved = (number: number): Checkpoint => ({
-    ...{ blob: `${number}`.repeat(64) as BlobId, bytes: 1, base: commits[0], commit: commits[1], attempt: 1, number },
-    ...{ finished: false, session: null, at: wallMs(5) },
+    blob: `${number}`.repeat(64) as BlobId,
+    bytes: 1,
+    base: commits[0],
+    commit: commits[1],
+    attempt: 1,
+    number,
+    finished: false,
+    session: null,
+    at: wallMs(5),
   });
   const kept = (peer: string, number: number): Observation => ({
-    ...{ at: 4, peer, type: 'checkpoint-kept', task: task.id, blob: saved(number).blob },
+    at: 4,
+    peer,
+    type: 'checkpoint-kept',
+    task: task.id,
+    blob: saved(number).blob,
   });
   const lapsed = (state: TaskState): TaskState => endAttempt(state, { type: 'lapsed', reason: 'gone' }, wallMs(6));
   const first = assignedTo('gamma');

@@ -11,7 +11,11 @@ const tasks = Array.from(
   (_, index): Task => signTask({ ...task.body, nonce: `${index}`.repeat(16) }, () => new Uint8Array(64)),
 );
 const started = (peer: string): Observation => ({
-  ...{ at: 0, peer, type: 'peer', change: 'started', leases: 0 },
+  at: 0,
+  peer,
+  type: 'peer',
+  change: 'started',
+  leases: 0,
   openTasks: 2,
 });
 const stores = (peer: string, count: number): readonly Observation[] =>

@@ -71,14 +71,23 @@ describe('I3 (one pull request for each key and round)', () => {
     const followUp = (nonce: string) =>
       signTask(
         {
-          ...{ ...task.body, key: promptKey('checks'), nonce: nonce.repeat(16) },
+          ...task.body,
+          key: promptKey('checks'),
+          nonce: nonce.repeat(16),
           source: { type: 'pull', ...pull, threads: [] },
         },
         () => new Uint8Array(64),
       );
     const [one, other] = [followUp('a'), followUp('b')];
     const adds = (by: Task, commit: CommitId, parent: CommitId | null, replaced: CommitId): Observation => ({
-      ...{ at: 21, type: 'pushed', place, by: runIdOf(by.id, 1), commit, parent, replaced, accepted: true },
+      at: 21,
+      type: 'pushed',
+      place,
+      by: runIdOf(by.id, 1),
+      commit,
+      parent,
+      replaced,
+      accepted: true,
     });
     const known = [recorded(one), recorded(other), pushes(2, commits[0], null)];
     const first = adds(one, commits[1], commits[0], commits[0]);

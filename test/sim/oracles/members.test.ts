@@ -3,7 +3,9 @@ import type { Observation } from '../observation.ts';
 import { found } from './histories.ts';
 
 const shutOut = (beta: string): Observation => ({
-  ...{ at: 5, peer: 'gamma', type: 'shut-out' },
+  at: 5,
+  peer: 'gamma',
+  type: 'shut-out',
   members: { alpha: '+alpha +beta -gamma', beta },
 });
 const leaks = (at: number): Observation => ({ at, peer: 'gamma', type: 'leaked', from: 'alpha', what: 'task' });

@@ -13,7 +13,11 @@ const peer = 'alpha';
 const task = signTask(
   {
     ...draftOf({ limits: { wallMs: 1, idleMs: 1, budgetUsd: 1 } }),
-    ...{ format: 1, round: 1, submitter: peerIdOf(peer), createdAt: wallMs(1), nonce: '0123456789abcdef' },
+    format: 1,
+    round: 1,
+    submitter: peerIdOf(peer),
+    createdAt: wallMs(1),
+    nonce: '0123456789abcdef',
     electorate: [peerIdOf(peer)],
   },
   () => new Uint8Array(64),
@@ -34,24 +38,31 @@ const means = ({ at = 0, wall = at, dailyUsd = null }: At) => ({ at, peer, wallM
 
 const told = (report: AgentReport, when: At = {}, of = run): Observation => ({
   ...means(when),
-  ...{ type: 'told', run: of, report },
+  type: 'told',
+  run: of,
+  report,
 });
 const tells = (costUsd: number, when: At = {}): Observation => told({ type: 'progress', text: '', costUsd }, when);
 const spends = (usd: number, when: At = {}, of = run): Observation => ({ ...means(when), type: 'spent', run: of, usd });
 const counts = (usd: number, at = 0): Observation => ({ at, peer, type: 'counted', day, usd });
 const changes = (change: PeerChange, at = 0): Observation => ({ at, peer, type: 'peer', change, leases: 0 });
 const quota = (until: number | null): AgentReport => ({
-  ...{
-    type: 'quota',
-    until: until === null ? null : wallMs(until),
-    why: { code: 'usage-limit', said: '' },
-    costUsd: null,
-  },
+  type: 'quota',
+  until: until === null ? null : wallMs(until),
+  why: { code: 'usage-limit', said: '' },
+  costUsd: null,
 });
 
 const starts = (fields: Partial<Job> = {}, when: At = {}): Observation => {
   const job: Job = {
-    ...{ run, task, attempt: 1, publication: null, saved: null, spendableUsd: 1, earlierCostUsd: 0, mustTest: false },
+    run,
+    task,
+    attempt: 1,
+    publication: null,
+    saved: null,
+    spendableUsd: 1,
+    earlierCostUsd: 0,
+    mustTest: false,
     ...fields,
   };
   return { ...means(when), type: 'agent-started', job, running: 1, capacity: 1 };

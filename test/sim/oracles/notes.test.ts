@@ -22,8 +22,14 @@ const said: readonly Observation[] = [
 const run = runIdOf(task.id, 1);
 const told: Observation = { at: 11, peer: 'alpha', type: 'agent-told', run, note };
 const hears: Observation = {
-  ...{ at: 11, peer: 'alpha', type: 'told', run, report: { type: 'heard', keys: [note.key] } },
-  ...{ wallMs: 5, day: 0, dailyUsd: null },
+  at: 11,
+  peer: 'alpha',
+  type: 'told',
+  run,
+  report: { type: 'heard', keys: [note.key] },
+  wallMs: 5,
+  day: 0,
+  dailyUsd: null,
 };
 const ends: Observation = { at: 20, peer: 'beta', type: 'told-end', task: task.id, state: doneWith(commits[0]) };
 

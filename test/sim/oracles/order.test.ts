@@ -8,7 +8,10 @@ const later = (priority: 'normal' | 'high'): Task =>
   signTask({ ...task.body, priority, nonce: 'fedcba9876543210' }, () => new Uint8Array(64));
 
 const submitted = (of: Task, at: number): Observation => ({
-  ...{ at, peer: 'alpha', type: 'replied', id: 'command-1' as CommandId },
+  at,
+  peer: 'alpha',
+  type: 'replied',
+  id: 'command-1' as CommandId,
   reply: { type: 'submitted', task: of.id },
 });
 

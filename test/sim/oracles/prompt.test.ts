@@ -5,7 +5,10 @@ import { foundInPeace, names, recorded, starts, task, taskOf } from './histories
 
 const up = names.map((peer): Observation => ({ at: 0, peer, type: 'peer', change: 'started', leases: 0 }));
 const submitted = (of = task): Observation => ({
-  ...{ at: 1_000, peer: 'alpha', type: 'replied', id: 'command-1' as CommandId },
+  at: 1_000,
+  peer: 'alpha',
+  type: 'replied',
+  id: 'command-1' as CommandId,
   reply: { type: 'submitted', task: of.id },
 });
 const startsAt = (at: number, peer = 'alpha'): Observation => ({ ...starts(peer, 1), at });

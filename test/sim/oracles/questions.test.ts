@@ -8,8 +8,14 @@ import { assignedTo, found, recorded, task } from './histories.ts';
 const question = 'Which client?';
 const failure = { type: 'failed', reason: 'it asks', final: true } as const;
 const asks: Observation = {
-  ...{ at: 5, peer: 'alpha', type: 'told', run: runIdOf(task.id, 1), report: { ...failure, costUsd: null, question } },
-  ...{ wallMs: 5, day: 0, dailyUsd: null },
+  at: 5,
+  peer: 'alpha',
+  type: 'told',
+  run: runIdOf(task.id, 1),
+  report: { ...failure, costUsd: null, question },
+  wallMs: 5,
+  day: 0,
+  dailyUsd: null,
 };
 const ends = (shown?: string): Observation => {
   const outcome = { ...failure, ...(shown !== undefined && { question: shown }) };

@@ -20,8 +20,15 @@ import {
 } from './histories.ts';
 
 const checkpoint: Checkpoint = {
-  ...{ blob: '1'.repeat(64) as BlobId, bytes: 1, base: commits[0], commit: commits[1], attempt: 1, number: 1 },
-  ...{ finished: true, session: null, at: wallMs(5) },
+  blob: '1'.repeat(64) as BlobId,
+  bytes: 1,
+  base: commits[0],
+  commit: commits[1],
+  attempt: 1,
+  number: 1,
+  finished: true,
+  session: null,
+  at: wallMs(5),
 };
 const endedAt = wallMs(9);
 const state = endAttempt(
@@ -41,7 +48,11 @@ const retry = (saved?: SavedWork): Task =>
 
 describe('I13 (the work of a failed task is kept for a retry)', () => {
   const removed = (peer: string, at: number): Observation => ({
-    ...{ at, peer, type: 'checkpoints-removed', task: task.id, wallMs: at },
+    at,
+    peer,
+    type: 'checkpoints-removed',
+    task: task.id,
+    wallMs: at,
   });
   const settled = (how: 'done' | 'cancelled'): readonly Observation[] => {
     const phase =

@@ -33,7 +33,10 @@ describe('I15 (all peers agree on the watched repositories)', () => {
     last = watch,
     newer: PeerId | null = null,
   ): Observation => ({
-    ...{ at: 9, type: 'watched', last, newer },
+    at: 9,
+    type: 'watched',
+    last,
+    newer,
     peers: ['alpha', 'beta', 'gamma'].map((name, index) => knows(name, pollers[index] ?? 'alpha')),
     labelled: [{ watch: key, key: watchEntry.key as never, isKnown }],
   });

@@ -155,8 +155,10 @@ function issueIn(repository: RepositoryState, number: number): unknown {
   return {
     closedByPullRequestsReferences: {
       nodes: solutions.map((pull) => ({
-        ...{ number: pull.number, state: pull.state.toUpperCase() },
-        ...{ headRefName: pull.head, isCrossRepository: pull.fork !== undefined },
+        number: pull.number,
+        state: pull.state.toUpperCase(),
+        headRefName: pull.head,
+        isCrossRepository: pull.fork !== undefined,
         repository: { nameWithOwner: repository.slug },
       })),
     },

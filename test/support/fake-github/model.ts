@@ -186,7 +186,15 @@ export class RepositoryState {
     if (pull === undefined) return null;
     const { title, body, author } = pull;
     const conversation = this.#conversations.get(number) ?? {
-      ...{ number, title, body, author, labels: [], comments: [], edits: [], renames: [], state: 'open' as const },
+      number,
+      title,
+      body,
+      author,
+      labels: [],
+      comments: [],
+      edits: [],
+      renames: [],
+      state: 'open' as const,
     };
     this.#conversations.set(number, conversation);
     return conversation;

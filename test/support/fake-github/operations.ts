@@ -151,8 +151,11 @@ function getPermission({ repository, params, token, shapes }: RepositoryCall): A
 }
 
 const resolving = {
-  ...{ dismiss_stale_reviews_on_push: false, require_code_owner_review: false, require_last_push_approval: false },
-  ...{ required_approving_review_count: 0, required_review_thread_resolution: true },
+  dismiss_stale_reviews_on_push: false,
+  require_code_owner_review: false,
+  require_last_push_approval: false,
+  required_approving_review_count: 0,
+  required_review_thread_resolution: true,
 };
 
 function getRules({ repository, params }: RepositoryCall): Answer {

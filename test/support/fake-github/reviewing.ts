@@ -52,7 +52,9 @@ export const reviewing: Readonly<Record<string, Operation>> = {
     const statuses = repository.discussion.statuses.get(commitOf(repository, params.ref)) ?? [];
     return ok(
       fill(shapes.description, 'combined-commit-status', {
-        ...{ sha: params.ref, state: 'pending', total_count: statuses.length },
+        sha: params.ref,
+        state: 'pending',
+        total_count: statuses.length,
         statuses: statuses.map(({ at, ...status }) =>
           fill(shapes.description, 'simple-commit-status', { ...status, created_at: at, updated_at: at }),
         ),
@@ -76,7 +78,8 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       ok(
         fill(call.shapes.description, 'job', {
           ...runFields(run, 'f'.repeat(40)),
-          ...{ run_id: run.run ?? 1, run_attempt: run.attempt ?? 2 },
+          run_id: run.run ?? 1,
+          run_attempt: run.attempt ?? 2,
           steps:
             run.step === null ? [] : [{ name: run.step, status: 'completed', conclusion: run.conclusion, number: 1 }],
         }),
@@ -92,8 +95,13 @@ export const reviewing: Readonly<Record<string, Operation>> = {
 };
 
 const runFields = ({ id, name, conclusion, status, run, log, says, annotations }: CheckState, sha: string): Json => ({
-  ...{ id, name, head_sha: sha, conclusion, status: status ?? (conclusion === null ? 'in_progress' : 'completed') },
-  ...{ check_suite: { id: run ?? 1 }, app: { slug: log === null ? 'codecov' : 'github-actions' } },
+  id,
+  name,
+  head_sha: sha,
+  conclusion,
+  status: status ?? (conclusion === null ? 'in_progress' : 'completed'),
+  check_suite: { id: run ?? 1 },
+  app: { slug: log === null ? 'codecov' : 'github-actions' },
   started_at: new Date(Date.UTC(2026, 0, 1) + id * 1_000).toISOString(),
   output: {
     title: says?.[0] ?? null,
@@ -136,8 +144,13 @@ const htmlOf = (body: string, { origin }: URL): string =>
 const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState): Json =>
   fill(shapes.description, 'pull-request-review-comment', {
     body_html: htmlOf(comment.body, url),
-    ...{ id: comment.id, body: comment.body, path: comment.path, diff_hunk: '@@ -1 +1 @@\n+text' },
-    ...{ user: accountOf(comment.author), created_at: comment.at, updated_at: comment.at },
+    id: comment.id,
+    body: comment.body,
+    path: comment.path,
+    diff_hunk: '@@ -1 +1 @@\n+text',
+    user: accountOf(comment.author),
+    created_at: comment.at,
+    updated_at: comment.at,
     ...(comment.place ?? { line: 1 }),
     ...(comment.replyTo !== null && { in_reply_to_id: comment.replyTo }),
   });

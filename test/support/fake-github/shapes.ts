@@ -9,7 +9,10 @@ import { nodeIdOf } from './model.ts';
 type Json = Readonly<Record<string, unknown>>;
 
 const eventFields = ({ id, event, by, at, label }: IssueEventState): Json => ({
-  ...{ id, event, actor: accountOf(by), created_at: at },
+  id,
+  event,
+  actor: accountOf(by),
+  created_at: at,
   ...(label !== null && { label: { name: label, color: 'ededed' } }),
 });
 
@@ -41,7 +44,10 @@ export class Shapes {
     const push = rights === 'write';
     return fill(this.description, 'full-repository', {
       ...this.#repositoryFields(repository),
-      ...{ allow_merge_commit: true, allow_squash_merge: true, allow_rebase_merge: true, ...repository.settings },
+      allow_merge_commit: true,
+      allow_squash_merge: true,
+      allow_rebase_merge: true,
+      ...repository.settings,
       ...(rights === null ? {} : { permissions: { admin: false, maintain: false, push, triage: push, pull: true } }),
     });
   }
@@ -71,7 +77,8 @@ export class Shapes {
       issue_dependencies_summary: dependenciesOf(repository, issue),
       sub_issues_summary: {
         total: repository.issues.filter(({ parent }) => parent === issue.number).length,
-        ...{ completed: 0, percent_completed: 0 },
+        completed: 0,
+        percent_completed: 0,
       },
     });
   }
@@ -280,7 +287,9 @@ function dependenciesOf(repository: RepositoryState, issue: IssueState): Json {
   const blocked = repository.issues.filter((one) => repository.blockersOf(one).includes(issue));
   const open = (issues: readonly IssueState[]): number => issues.filter(({ state }) => state === 'open').length;
   return {
-    ...{ blocked_by: open(blockers), total_blocked_by: blockers.length },
-    ...{ blocking: open(blocked), total_blocking: blocked.length },
+    blocked_by: open(blockers),
+    total_blocked_by: blockers.length,
+    blocking: open(blocked),
+    total_blocking: blocked.length,
   };
 }

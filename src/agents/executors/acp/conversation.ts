@@ -181,7 +181,8 @@ export class AcpConversation {
 
   async #prompt(texts: readonly string[]) {
     const updates = new SessionUpdateTracker(this.#deps.onEvent);
-    [this.#updates, this.#isCancelled] = [updates, false];
+    this.#updates = updates;
+    this.#isCancelled = false;
     const prompt = [{ type: 'text' as const, text: texts.filter((text) => text !== '').join('\n\n') }];
     const { stopReason } = await this.#connection.agent.request<acp.PromptResponse, acp.PromptRequest>(
       'session/prompt',

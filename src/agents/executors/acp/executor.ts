@@ -73,7 +73,8 @@ export class AcpExecutor implements Executor {
     const { AcpConversation } = await import('./conversation.ts');
     const { limits, signal, folder } = context;
     const saved = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
-    let [runCostUsd, pendingSave] = [0, Promise.resolve()];
+    let runCostUsd = 0;
+    let pendingSave = Promise.resolve();
     const save = (): Promise<void> => {
       pendingSave = pendingSave
         .then(() => writeFreshFile(sessionFilePath(context), JSON.stringify(saved)))
@@ -82,7 +83,9 @@ export class AcpExecutor implements Executor {
     };
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
-    const [writer, lines, stderrTail] = [messages.writable.getWriter(), new JsonLineReader(), createStderrTail()];
+    const writer = messages.writable.getWriter();
+    const lines = new JsonLineReader();
+    const stderrTail = createStderrTail();
     const killController = new AbortController();
     const stop = (): void => {
       conversation.stop();

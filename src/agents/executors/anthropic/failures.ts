@@ -46,7 +46,8 @@ export function classifyFailure(error: unknown, now: WallMs): CallFailure {
       : { type: 'final', reason };
   }
   if (error.status >= 500 || error.status === 408 || error.status === 409) {
-    const [description, waitMs] = [`the API is in trouble (${reason})`, parseRetryAfterMs(error.headers, now)];
+    const description = `the API is in trouble (${reason})`;
+    const waitMs = parseRetryAfterMs(error.headers, now);
     return (waitMs ?? 0) > maxWaitMs
       ? { type: 'final', reason: description }
       : { ...transientFailure(description), waitMs };

@@ -90,8 +90,14 @@ function describeRequestError(
 }
 
 const connectionErrorCodes: ReadonlySet<string> = new Set([
-  ...['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'ENETUNREACH', 'EHOSTUNREACH', 'ENETDOWN'],
-  ...['ETIMEDOUT', 'UND_ERR_CONNECT_TIMEOUT'],
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'ENETUNREACH',
+  'EHOSTUNREACH',
+  'ENETDOWN',
+  'ETIMEDOUT',
+  'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
 /**
@@ -126,7 +132,8 @@ interface ClientWatch {
  * `close` event.
  */
 function watchClient(socket: Socket, idleTimeoutMs: number): ClientWatch {
-  const [disconnected, idleTimedOut] = [new AbortController(), new AbortController()];
+  const disconnected = new AbortController();
+  const idleTimedOut = new AbortController();
   let idleTimer: NodeJS.Timeout | undefined;
   const onDisconnect = (): void => {
     disconnected.abort();

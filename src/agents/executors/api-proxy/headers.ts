@@ -46,7 +46,8 @@ export const hasSessionToken = (headers: IncomingHttpHeaders, sessionToken: stri
   isTimingSafeEqual(headers['x-api-key'], sessionToken);
 
 function isTimingSafeEqual(actual: string | string[] | undefined, expected: string): boolean {
-  const [actualBytes, expectedBytes] = [Buffer.from(String(actual)), Buffer.from(expected)];
+  const actualBytes = Buffer.from(String(actual));
+  const expectedBytes = Buffer.from(expected);
   return actualBytes.length === expectedBytes.length && timingSafeEqual(actualBytes, expectedBytes);
 }
 

@@ -21,9 +21,26 @@ import type { ClaudeCodeSettings } from './settings.ts';
  * version lacks. Some versions search through the shell, others have search tools.
  */
 const defaultTools = [
-  ...['Bash', 'Read', 'Edit', 'Write', 'NotebookEdit', 'Glob', 'Grep', 'LSP'],
-  ...['TodoWrite', 'TaskCreate', 'TaskGet', 'TaskList', 'TaskUpdate', 'ReportFindings'],
-  ...['WebFetch', 'WebSearch', 'Task', 'Skill', 'ListMcpResourcesTool', 'ReadMcpResourceTool'],
+  'Bash',
+  'Read',
+  'Edit',
+  'Write',
+  'NotebookEdit',
+  'Glob',
+  'Grep',
+  'LSP',
+  'TodoWrite',
+  'TaskCreate',
+  'TaskGet',
+  'TaskList',
+  'TaskUpdate',
+  'ReportFindings',
+  'WebFetch',
+  'WebSearch',
+  'Task',
+  'Skill',
+  'ListMcpResourcesTool',
+  'ReadMcpResourceTool',
 ];
 const defaultModel = 'sonnet';
 const maxCommandTimeoutMs = 10 * 60_000;
@@ -176,7 +193,8 @@ async function personalOptions(
   { personal = emptyPersonalConfig }: ExecutorContext,
   folder: string,
 ): Promise<ClaudeModelAccess['options']> {
-  const [extraDir, mcpFile] = [join(folder, 'personal'), join(folder, 'mcp.json')];
+  const extraDir = join(folder, 'personal');
+  const mcpFile = join(folder, 'mcp.json');
   await copySkills(personal, join(extraDir, '.claude', 'skills'));
   const hasServers = Object.keys(personal.servers).length > 0;
   if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.servers }), { mode: 0o600 });

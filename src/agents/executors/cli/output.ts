@@ -32,7 +32,8 @@ export function formatResultLines(text: string): readonly string[] {
 
 /** Formats an edit for the log as removed and added lines. */
 export function formatEditLines(before: string, after: string): readonly string[] {
-  const [oldLines, newLines] = [linesOf(before), linesOf(after)];
+  const oldLines = linesOf(before);
+  const newLines = linesOf(after);
   // Drop the unchanged context lines that edit tools need to locate the change.
   while (oldLines.length > 0 && oldLines[0] === newLines[0]) for (const lines of [oldLines, newLines]) lines.shift();
   while (oldLines.length > 0 && oldLines.at(-1) === newLines.at(-1))

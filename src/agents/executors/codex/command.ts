@@ -108,8 +108,15 @@ const serverConfig = (server: McpServer): TomlValue =>
     : { command: server.command, args: server.args, env: server.env };
 
 const disabledFeatures = [
-  ...['apps', 'plugins', 'remote_plugin', 'tool_suggest', 'skill_mcp_dependency_install'],
-  ...['browser_use', 'in_app_browser', 'computer_use', 'image_generation'],
+  'apps',
+  'plugins',
+  'remote_plugin',
+  'tool_suggest',
+  'skill_mcp_dependency_install',
+  'browser_use',
+  'in_app_browser',
+  'computer_use',
+  'image_generation',
 ];
 
 /** Disables the CLI's sandbox, which would only interfere inside the peer's sandbox. */

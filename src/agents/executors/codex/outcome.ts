@@ -63,8 +63,11 @@ function apiKeyErrorOutcome(run: CodexExit): RunOutcome | null {
 }
 
 const noCreditCodes: ReadonlySet<string> = new Set([
-  ...['insufficient_quota', 'billing_hard_limit_reached', 'credit_balance_exhausted'],
-  ...['organization_spend_limit_exceeded', 'project_spend_limit_exceeded'],
+  'insufficient_quota',
+  'billing_hard_limit_reached',
+  'credit_balance_exhausted',
+  'organization_spend_limit_exceeded',
+  'project_spend_limit_exceeded',
 ]);
 
 /**
@@ -111,8 +114,11 @@ function loginErrorOutcome(run: CodexExit): RunOutcome | null {
 }
 
 const transientReasons = new Set([
-  ...['server_overloaded', 'internal_server_error'],
-  ...['http_connection_failed', 'response_stream_connection_failed', 'response_stream_disconnected'],
+  'server_overloaded',
+  'internal_server_error',
+  'http_connection_failed',
+  'response_stream_connection_failed',
+  'response_stream_disconnected',
 ]);
 
 /** The transient errors that indicate an outage. The agent's own requests may cause the other transient errors. */

@@ -14,7 +14,8 @@ const leaveScreen = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
  * Synchronized output: the terminal draws everything between these sequences at once. Terminals without support ignore
  * them.
  */
-const [beginSync, endSync] = ['\x1b[?2026h', '\x1b[?2026l'];
+const beginSync = '\x1b[?2026h';
+const endSync = '\x1b[?2026l';
 
 /** How long to wait for the rest of an escape sequence, which a slow connection can delay. Node's default is 500 ms. */
 const escapeTimeoutMs = 50;
@@ -40,7 +41,9 @@ export class Terminal {
   #paintedLines: readonly string[] = [];
 
   constructor(input: ReadStream, output: WriteStream, capabilities: TerminalCapabilities) {
-    [this.#input, this.#output, this.#capabilities] = [input, output, capabilities];
+    this.#input = input;
+    this.#output = output;
+    this.#capabilities = capabilities;
     emitKeypressEvents(input, { escapeCodeTimeout: escapeTimeoutMs } as unknown as Interface);
   }
 
@@ -61,7 +64,8 @@ export class Terminal {
     this.#input.setRawMode(true);
     this.#input.resume();
     this.#output.write(enterScreen);
-    [this.#isOpen, this.#paintedLines] = [true, []];
+    this.#isOpen = true;
+    this.#paintedLines = [];
   }
 
   /** Restores the terminal's original state. */

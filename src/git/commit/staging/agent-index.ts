@@ -115,7 +115,8 @@ export async function findStagedModeChanges(
     const args = ['-c', `core.fileMode=${fileMode}`, 'diff-files', '--name-only', '--ignore-submodules=all', '-z'];
     return new Set(splitNul((await git(args, index)).stdout));
   };
-  const [modifiedWithMode, modifiedIgnoringMode] = [await listModified(true), await listModified(false)];
+  const modifiedWithMode = await listModified(true);
+  const modifiedIgnoringMode = await listModified(false);
   return changed.filter(({ path }) => modifiedWithMode.has(path) && !modifiedIgnoringMode.has(path));
 }
 

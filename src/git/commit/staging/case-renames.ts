@@ -40,7 +40,8 @@ export async function findCaseRenames(clone: string, paths: readonly string[]): 
     for (const [name, group] of Map.groupBy(descendants, (path) => path.slice(folder.length).split('/', 1)[0] ?? '')) {
       const entry = byExactName.get(name) ?? byLowercaseName.get(name.toLowerCase());
       if (entry === undefined) continue;
-      const [path, nameOnDisk] = [folder + name, entry.name.normalize()];
+      const path = folder + name;
+      const nameOnDisk = entry.name.normalize();
       // A repository from Linux may track both `Docs` and `docs`. They share one name on this disk, which is not a
       // rename.
       const pathOnDisk = folderOnDisk + (tracked.has(folder + nameOnDisk) ? name : nameOnDisk);

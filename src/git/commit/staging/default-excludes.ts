@@ -7,15 +7,43 @@ import { join } from 'node:path';
  */
 export const defaultExcludes: readonly string[] = [
   // Installed packages, and caches of compilers and test runners.
-  ...['node_modules', '.venv', '__pycache__', '*.pyc', '.tox', '.*cache', '.nyc_output', '.coverage', '.hypothesis'],
+  'node_modules',
+  '.venv',
+  '__pycache__',
+  '*.pyc',
+  '.tox',
+  '.*cache',
+  '.nyc_output',
+  '.coverage',
+  '.hypothesis',
   // Created by our setup step (see `src/project/ecosystems`). Not every project ignores these paths.
-  ...['.bundle', 'vendor/bundle', '*.egg-info'],
-  ...['.next', '.nuxt', '.turbo', '.gradle', '.terraform', '.ipynb_checkpoints', '*.tsbuildinfo'],
+  '.bundle',
+  'vendor/bundle',
+  '*.egg-info',
+  '.next',
+  '.nuxt',
+  '.turbo',
+  '.gradle',
+  '.terraform',
+  '.ipynb_checkpoints',
+  '*.tsbuildinfo',
   // State of coding agents.
-  ...['.aider.*history*', '.aider.tags*', '.claude/worktrees', '.claude/settings.local.json', '.playwright-mcp'],
+  '.aider.*history*',
+  '.aider.tags*',
+  '.claude/worktrees',
+  '.claude/settings.local.json',
+  '.playwright-mcp',
   '.pi-subagents',
   // Files left by operating systems, editors and running processes.
-  ...['.DS_Store', 'Thumbs.db', '*.swp', '*~', '.#*', '*.orig', '*.rej', 'nohup.out', '*.pid'],
+  '.DS_Store',
+  'Thumbs.db',
+  '*.swp',
+  '*~',
+  '.#*',
+  '*.orig',
+  '*.rej',
+  'nohup.out',
+  '*.pid',
 ];
 
 /**

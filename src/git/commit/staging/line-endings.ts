@@ -25,10 +25,8 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work): 
     basePaths.has(path),
   );
   if (changed.length === 0 || changed.length > maxChangedFiles) return work;
-  const [before, after] = [
-    await readLineEndings(baseTree, changed, request),
-    await readLineEndings(tree, changed, request),
-  ];
+  const before = await readLineEndings(baseTree, changed, request);
+  const after = await readLineEndings(tree, changed, request);
   const hasChangedEndings = (path: string): boolean =>
     ['lf', 'crlf'].includes(before.get(path) ?? '') &&
     ['lf', 'crlf', 'mixed'].includes(after.get(path) ?? '') &&

@@ -70,10 +70,8 @@ function findRacyEntries(index: Buffer, idBytes: number, seconds: number): reado
     const start = flagsOffset + ((index.readUInt16BE(flagsOffset) & extendedFlag) === 0 ? 2 : 4);
     const end = index.indexOf(0, start);
     if (end === -1) return null;
-    const [mtimeS, ctimeS] = [
-      index.readUInt32BE(offset + fieldOffsets.modifiedS),
-      index.readUInt32BE(offset + fieldOffsets.changedS),
-    ];
+    const mtimeS = index.readUInt32BE(offset + fieldOffsets.modifiedS);
+    const ctimeS = index.readUInt32BE(offset + fieldOffsets.changedS);
     const hasExplicitMtime = mtimeS !== ctimeS && mtimeS !== sentinelMtimeS;
     if (mtimeS >= seconds || hasExplicitMtime) entries.push({ at: offset, path: index.subarray(start, end) });
     // Entries are padded with 1 to 8 NUL bytes to a multiple of 8.

@@ -190,7 +190,8 @@ function findUntrackedByAgent(
   files: readonly IndexFile[],
   baseFiles: readonly IndexFile[],
 ): readonly string[] {
-  const [indexedPaths, currentContents] = [new Set(initialEntries.map(({ path }) => path)), contentsByPath(files)];
+  const indexedPaths = new Set(initialEntries.map(({ path }) => path));
+  const currentContents = contentsByPath(files);
   return baseFiles.flatMap(({ path, content }) =>
     !indexedPaths.has(path) && !isGitlink(content) && currentContents.get(path) === content ? [path] : [],
   );

@@ -60,7 +60,8 @@ function overridesRemoval({ body }: Member, removal: Member): boolean {
 /** Merges two members' lists. Returns `local` itself if nothing changed. */
 export function mergeMemberLists(local: MemberList, remote: MemberList): MemberList {
   const voided = findVoidEntries(local, remote);
-  const [validLocal, validRemote] = [dropVoidRemovals(local, voided), dropVoidRemovals(remote, voided)];
+  const validLocal = dropVoidRemovals(local, voided);
+  const validRemote = dropVoidRemovals(remote, voided);
   const entries = [
     ...acceptedEntries(validLocal, validRemote, peersWithoutAdmission(validLocal, validRemote)),
     ...acceptedEntries(validRemote, validLocal, []),

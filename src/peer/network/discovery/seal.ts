@@ -37,9 +37,11 @@ export function verifySealedRecords(
   answers: DnsRecords,
   meshKey: Uint8Array,
 ): { readonly records: DnsRecords; readonly sender: AnnouncementSender } | null {
-  const [records, bytes] = [answers.slice(0, -1), extractSeal(answers)];
+  const records = answers.slice(0, -1);
+  const bytes = extractSeal(answers);
   if (bytes === null) return null;
-  const [mac, senderJson] = [bytes.subarray(0, macBytes), bytes.subarray(macBytes)];
+  const mac = bytes.subarray(0, macBytes);
+  const senderJson = bytes.subarray(macBytes);
   if (mac.length < macBytes || !timingSafeEqual(mac, computeMac(records, senderJson, meshKey))) return null;
   const sender = senderSchema.safeParse(JSON.parse(senderJson.toString())).data;
   return sender === undefined ? null : { records, sender };

@@ -6,7 +6,9 @@ import type { LimitedExit } from '../../../../src/sandbox/limits/time-limits.ts'
 import { hear, recorded } from './support.ts';
 
 const exited = (code: number | null, signal: string | null = null): LimitedExit => ({
-  ...{ type: 'exited', code, signal },
+  type: 'exited',
+  code,
+  signal,
   ranMs: 1_000,
 });
 const now = wallMs(1_000_000);
@@ -52,9 +54,17 @@ test.each<[string, object]>([
 test('a conversation that is too long for the model cannot be resumed', () => {
   // The end of the real CLI's transcript with llama.cpp's server.
   const result = {
-    ...{ type: 'result', subtype: 'success', is_error: true, num_turns: 1, total_cost_usd: 0, modelUsage: {} },
-    ...{ session_id: '51fbbb79-32ff-4379-b432-4d01aba3c3af', permission_denials: [], api_error_status: 400 },
-    ...{ terminal_reason: 'prompt_too_long', result: 'Prompt is too long · the provider said: request (50038 tokens)' },
+    type: 'result',
+    subtype: 'success',
+    is_error: true,
+    num_turns: 1,
+    total_cost_usd: 0,
+    modelUsage: {},
+    session_id: '51fbbb79-32ff-4379-b432-4d01aba3c3af',
+    permission_denials: [],
+    api_error_status: 400,
+    terminal_reason: 'prompt_too_long',
+    result: 'Prompt is too long · the provider said: request (50038 tokens)',
   };
   const expected = { type: 'no-session', reason: expect.stringMatching(/^Prompt is too long/) };
   expect(outcomeIn([JSON.stringify(result)], exited(1))).toEqual(expected);

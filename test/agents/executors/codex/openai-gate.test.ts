@@ -85,7 +85,11 @@ function endAfter(status: number, headers: Readonly<Record<string, string>>, tex
   return toCodexOutcome({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
     transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasStarted: true },
-    ...{ log: null, refusal: read.lastError, stderrTail: [], isResumed: false, now: wallMs(1) },
+    log: null,
+    refusal: read.lastError,
+    stderrTail: [],
+    isResumed: false,
+    now: wallMs(1),
     limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
     login: { type: 'api-key', key: 'the key', variable: 'CODEX_API_KEY' },
   });

@@ -253,7 +253,10 @@ it('the HTTP API does not serve paths that only the commands need', async () => 
 it('a device that is signed in may press the button of the same link again', async () => {
   const signIn = (code: string, cookie: string): Promise<Response> =>
     fetch(`${served.url}/sign-in`, {
-      ...{ method: 'POST', redirect: 'manual', headers: { cookie }, body: new URLSearchParams({ code }) },
+      method: 'POST',
+      redirect: 'manual',
+      headers: { cookie },
+      body: new URLSearchParams({ code }),
     });
   const code = served.signInCode();
   const first = await signIn(code, '');
