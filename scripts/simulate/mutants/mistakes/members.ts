@@ -35,21 +35,21 @@ export const memberMutants: readonly Mutant[] = [
   },
   {
     id: 'later-word-wins',
-    mistake: 'M1: an admission with a higher number overrides a removal that its author did not know',
+    mistake: 'R1: an admission with a higher number overrides a removal that its author did not know',
     breaks: ['I21'],
     profile: 'members',
     edits: [{ file: list, find: 'body.overrides?.includes(shortHashOf(removal)) ?? ', replace: '' }],
   },
   {
     id: 'any-author-trusted',
-    mistake: 'M2: a peer accepts whom a removed or unknown PC has admitted',
+    mistake: 'R2: a peer accepts whom a removed or unknown PC has admitted',
     breaks: ['I21'],
     profile: 'members',
     edits: [{ file: list, find: 'if (!isTrusted(entry.body.edit.by)) continue;', replace: '' }],
   },
   {
     id: 'late-removal-voids',
-    mistake: 'M3: a removal is void if its author is removed at any time, even later',
+    mistake: 'R3: a removal is void if its author is removed at any time, even later',
     breaks: ['I21'],
     profile: 'members',
     edits: [
